@@ -62,7 +62,7 @@ def linked_packages(assets: dict) -> list[dict[str, object]]:
 
 def vendored_packages() -> list[dict[str, object]]:
     """The npm packages that the web UI embeds."""
-    notice = pathlib.Path("Orchestrator/Page/vendor/LICENSE.txt").read_text(encoding="utf-8")
+    notice = pathlib.Path("Orchestrator/Executable/WebUi/Assets/vendor/LICENSE.txt").read_text(encoding="utf-8")
     found = re.findall(r"npm package (\S+) ([\d.]+),", notice)
     return [package(name, version, "MIT", "npm") for name, version in found]
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Orchestrator.Tests.Simulation.Consensus;
+using Orchestrator.Tests.Unit.Simulation.Raft;
 
 // Runs seeds of the consensus simulation, each with groups of three and of five, on all processors.
 //   --seeds N         how many (1000)

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Orchestrator.Consensus.Log;
-using Orchestrator.Tests.Builders;
+using Orchestrator.Raft.Log;
+using Orchestrator.Tests.Integration.Raft;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 

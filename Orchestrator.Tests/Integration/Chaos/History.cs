@@ -1,5 +1,3 @@
-using Orchestrator.Tests.Builders;
-
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>Everything that the clients of one story know.</summary>

@@ -1,5 +1,3 @@
-using Orchestrator.Tests.Builders;
-
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>A cut in one direction, made with nftables.</summary>

@@ -1,10 +1,9 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orchestrator.Consensus;
-using Orchestrator.Consensus.Core;
-using Orchestrator.Consensus.Log;
-using Orchestrator.Primitives;
-using Orchestrator.Store;
+using Orchestrator.Control.Store;
+using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
+using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 

@@ -1,10 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Orchestrator.Consensus;
-using Orchestrator.Model;
-using Orchestrator.Primitives;
-using Orchestrator.Store;
-using Orchestrator.Tests.Builders;
-using Orchestrator.Tests.Consensus;
+using Orchestrator.Control.Store;
+using Orchestrator.Raft;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 

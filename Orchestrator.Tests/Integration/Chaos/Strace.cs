@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Store;
-using Orchestrator.Tests.Builders;
+using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 

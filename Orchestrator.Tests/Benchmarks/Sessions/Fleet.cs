@@ -1,0 +1,153 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Orchestrator.Tests.Benchmarks.DaemonHost;
+
+namespace Orchestrator.Tests.Benchmarks.Sessions;
+
+/// <summary>
+/// Three managers, each a process of its own, and many simulated nodes in this one: so what a manager takes of time and
+/// memory is told from what the nodes take.
+/// </summary>
+internal sealed class Fleet : IAsyncDisposable
+{
+    private const int Managers = 3;
+
+    /// <summary>Arguments: a process, and the managers that end after it, each with its directory: <c>pid:path</c>.</summary>
+    private const string EndThemAfter = """
+        trap '' INT TERM
+        host=$1; shift
+        while kill -0 "$host" 2>/dev/null; do sleep 1; done
+        for manager; do kill -9 "${manager%%:*}" 2>/dev/null; rm -rf "${manager#*:}"; done
+        """;
+
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
+
+    private readonly List<DaemonProcess> _managers;
+    private readonly Process _guard;
+
+    private Fleet(List<DaemonProcess> managers, Process guard, DaemonProcess leader, SimulatedNodes nodes) =>
+        (_managers, _guard, Leader, Nodes) = (managers, guard, leader, nodes);
+
+    public DaemonProcess Leader { get; }
+
+    public SimulatedNodes Nodes { get; }
+
+    public static async Task<Fleet> StartAsync(int nodes, CancellationToken ct)
+    {
+        // No manager runs in this process: it would raise the log format beyond that of an older SWARMNET_BINARY.
+        var managers = new List<DaemonProcess>();
+        Process? guard = null;
+        try
+        {
+            while (managers.Count < Managers)
+                managers.Add(await DaemonProcess.StartAsync(
+                    new DaemonSetup { Hostname = $"m{managers.Count + 1}", MoreArguments = ["--ui-addr", "127.0.0.1:0"] }));
+            guard = Guard(managers);
+            var first = await managers[0].InitAsync(spec: []);
+            var tokens = (await managers[0].Api.ReadAsync("/swarm"))["JoinTokens"]!;
+            foreach (var manager in managers.Skip(1))
+                (await manager.SwarmnetAsync("join", "--token", (string)tokens["Manager"]!, first)).Succeeded();
+            var joined = await SimulatedNodes.JoinAsync(first, (string)tokens["Worker"]!, nodes, ct);
+            var leader = await LeaderAsync(managers[0]);
+            Say($"three managers; {nodes} nodes open their sessions");
+            return new Fleet(
+                managers,
+                guard,
+                managers.Single(daemon => daemon.Hostname == (string?)leader["Description"]!["Hostname"]),
+                await SimulatedNodes.ConnectAsync(joined, (string)leader["ManagerStatus"]!["Addr"]!, ct));
+        }
+        catch
+        {
+            await EndAsync(managers, guard);
+            throw;
+        }
+    }
+
+    /// <summary>A size that the environment may name.</summary>
+    public static int Setting(string variable, int usual) =>
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+            ? int.Parse(text, CultureInfo.InvariantCulture)
+            : usual;
+
+    /// <summary>Shown at once, while the measurement goes on.</summary>
+    public static void Say(string progress) => TestContext.Progress.WriteLine($"fleet: {progress}");
+
+    /// <summary>Of all managers, the leader first.</summary>
+    public ImmutableArray<double> Megabytes() =>
+    [
+        DaemonBenchmark.Megabytes(Leader.Pid),
+        .. _managers.Where(daemon => daemon != Leader).Select(daemon => DaemonBenchmark.Megabytes(daemon.Pid)),
+    ];
+
+    /// <summary>That the leader's process has had of a processor.</summary>
+    public TimeSpan LeaderTime()
+    {
+        using var process = Process.GetProcessById(Leader.Pid);
+        return process.TotalProcessorTime;
+    }
+
+    public static JsonObject Service(string name, int replicas)
+    {
+        var service = ServiceSpecs.Service(
+            name, replicas, "registry.example.com/team/application:1.2.3", "serve", "--port", "8080");
+        service["Labels"] = new JsonObject { ["com.example.team"] = "team1" };
+        service["TaskTemplate"]!["ContainerSpec"]!["Env"] = new JsonArray("LOG_LEVEL=info", $"NAME={name}");
+        // The managers' own agents would start real processes.
+        service["TaskTemplate"]!["Placement"] = new JsonObject { ["Constraints"] = new JsonArray("node.role==worker") };
+        return service;
+    }
+
+    /// <summary>Completes when the nodes have started that many tasks, and the leader knows it.</summary>
+    public async Task RunAsync(int tasks, CancellationToken ct)
+    {
+        using var look = new PeriodicTimer(Look);
+        while (Nodes.Confirmed < tasks)
+            await look.WaitForNextTickAsync(ct);
+    }
+
+    /// <summary>Running tasks, as the leader counts them.</summary>
+    public async Task<int> RunningAsync() => (await Leader.Api.ReadAsync("/services?status=true")).AsArray()
+        .Sum(service => (int)service!["ServiceStatus"]!["RunningTasks"]!);
+
+    /// <summary>A node whose session has ended hears nothing any more: to wait on for it would never end.</summary>
+    public async Task WhileAllListenAsync(Task work)
+    {
+        if (await Task.WhenAny(work, Nodes.Ended) != work)
+            throw new AssertionException("a session ended, or another manager took over: the machine is too busy to measure");
+        await work;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Nodes.DisposeAsync();
+        await EndAsync(_managers, _guard);
+    }
+
+    /// <summary>A measurement that runs for minutes is ended by force now and then: its managers are not to stay.</summary>
+    private static Process Guard(IEnumerable<DaemonProcess> managers) => Process.Start("/bin/sh",
+    [
+        "-c", EndThemAfter, "sh", $"{Environment.ProcessId}",
+        .. managers.Select(manager => $"{manager.Pid}:{manager.Scratch}"),
+    ]);
+
+    private static async Task EndAsync(List<DaemonProcess> managers, Process? guard)
+    {
+        guard?.Kill(entireProcessTree: true);
+        guard?.Dispose();
+        foreach (var manager in managers)
+            await manager.DisposeAsync();
+    }
+
+    /// <summary>Once the managers are as many as they are to be.</summary>
+    private static async Task<JsonNode> LeaderAsync(DaemonProcess manager)
+    {
+        var url = $"/nodes?filters={Uri.EscapeDataString("""{"role":["manager"]}""")}";
+        var managers = await Eventually.Get("three managers, one of which leads",
+            async () => (await manager.Api.ReadAsync(url)).AsArray(),
+            nodes => nodes.Count == Managers && nodes.Any(IsLeader));
+        return managers.Single(IsLeader)!;
+    }
+
+    private static bool IsLeader(JsonNode? node) => (bool?)node!["ManagerStatus"]?[nameof(Leader)] == true;
+}

@@ -1,0 +1,108 @@
+using System.Diagnostics;
+
+namespace Orchestrator.Tests.Benchmarks.Sessions;
+
+/// <summary>
+/// Fills a cluster with tasks. Services are created by the API; a task counts when its node has reported that it runs, and
+/// all that was written for it until then was flushed by two of three managers. Tells what time and memory each further part
+/// takes: neither may grow faster than the tasks.
+/// </summary>
+/// <remarks>
+/// <c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name another size. Out of time or memory it ends by itself,
+/// with the figures of what was reached.
+/// </remarks>
+[Explicit, Category("Benchmark"), NonParallelizable]
+internal sealed class FleetGrowthBenchmark
+{
+    private const int TasksOfEach = 1000;
+
+    /// <summary>Created and not run yet: clients wait while there are more.</summary>
+    private const int MostWaiting = 50_000;
+
+    private const double LeastFreeMegabytes = 1500;
+
+    private static readonly ImmutableArray<double> Parts = [0.1, 0.3, 0.5, 0.75, 1];
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30); // joining the nodes takes 5
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Stall = TimeSpan.FromSeconds(40);
+
+    [Test]
+    public async Task Beyond_the_record()
+    {
+        var (tasks, nodes) = (Fleet.Setting("SWARMNET_FLEET_TASKS", 1_000_000), Fleet.Setting("SWARMNET_FLEET_NODES", 6100));
+        using var limit = new CancellationTokenSource(Limit);
+        await using var fleet = await Fleet.StartAsync(nodes, limit.Token);
+        var readings = new List<FleetReading> { FleetReading.Of(fleet, Stopwatch.GetTimestamp()) };
+        var ended = await FillAsync(fleet, tasks, readings, limit.Token);
+        Report(readings, tasks);
+        if (ended is not null)
+            Assert.Fail($"{readings[^1].Tasks} of {tasks} tasks run: {ended}");
+        Assert.That(await fleet.RunningAsync(), Is.EqualTo(tasks), "running tasks, as the managers count them");
+    }
+
+    /// <param name="readings">gets one for each part, and one for the end</param>
+    /// <returns>what ended it before all tasks ran; null for nothing</returns>
+    private static async Task<string?> FillAsync(Fleet fleet, int tasks, List<FleetReading> readings, CancellationToken ct)
+    {
+        var start = Stopwatch.GetTimestamp();
+        var (running, moved) = (0L, start);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var creating = CreateAsync(fleet, tasks, stop.Token);
+        using var look = new PeriodicTimer(Look);
+        while (await look.WaitForNextTickAsync(CancellationToken.None))
+        {
+            var confirmed = fleet.Nodes.Confirmed;
+            if (confirmed > running)
+                (running, moved) = (confirmed, Stopwatch.GetTimestamp());
+            var ended = running >= tasks ? null
+                : ct.IsCancellationRequested ? $"the {Limit.TotalMinutes} minutes are over"
+                : creating.IsFaulted ? $"no more services could be created: {creating.Exception.InnerException!.Message}"
+                : fleet.Nodes.Ended.IsCompleted ? "a node has lost its session: the managers could not keep up"
+                : Stopwatch.GetElapsedTime(moved) > Stall ? $"for {Stall.TotalSeconds} s no other task began to run"
+                : FleetReading.FreeMegabytes() < LeastFreeMegabytes ? $"less than {LeastFreeMegabytes} MB of memory are free"
+                : null;
+            if (ended is null && running < Parts[readings.Count - 1] * tasks)
+                continue;
+            readings.Add(FleetReading.Of(fleet, start));
+            Fleet.Say($"{readings[^1]}");
+            if (ended is null && running < tasks)
+                continue;
+            await stop.CancelAsync();
+            await creating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return ended;
+        }
+        throw new UnreachableException();
+    }
+
+    private static async Task CreateAsync(Fleet fleet, int tasks, CancellationToken ct)
+    {
+        using var pause = new PeriodicTimer(Look);
+        for (var created = 0; created < tasks; created += TasksOfEach)
+        {
+            while (created - fleet.Nodes.Confirmed >= MostWaiting)
+                await pause.WaitForNextTickAsync(ct);
+            ct.ThrowIfCancellationRequested();
+            await fleet.Leader.Api.CreateAsync(
+                Fleet.Service($"service-{created / TasksOfEach}", Math.Min(TasksOfEach, tasks - created)));
+        }
+    }
+
+    /// <summary>All that was reached, and each part of it by itself.</summary>
+    private static void Report(List<FleetReading> readings, int tasks)
+    {
+        var last = readings[^1];
+        Figures.Report("fleet.tasks", last.Tasks, "");
+        Figures.Report("fleet.tasks_per_s", last.Tasks / last.Seconds, "1/s");
+        for (var part = 1; part < readings.Count; part++)
+        {
+            var (before, reading) = (readings[part - 1], readings[part]);
+            var upTo = $"{Math.Min(reading.Tasks, Parts[part - 1] * tasks):0}";
+            var perSecond = (reading.Tasks - before.Tasks) / (reading.Seconds - before.Seconds);
+            Figures.Report($"fleet.tasks_per_s.up_to_{upTo}", perSecond, "1/s");
+            Figures.Report($"fleet.leader_mb.with_{upTo}", reading.Managers[0], "MB");
+            Figures.Report($"fleet.follower_mb.with_{upTo}", reading.Managers.Skip(1).Max(), "MB");
+        }
+        Figures.Report("fleet.leader_us_a_task", (last.LeaderSeconds - readings[0].LeaderSeconds) * 1e6 / last.Tasks, "us");
+        Figures.Report("fleet.nodes_mb", last.Nodes, "MB");
+    }
+}

@@ -1,0 +1,121 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.NodeAgent.Clustering;
+using Orchestrator.Tests.Benchmarks.Raft;
+
+namespace Orchestrator.Tests.Benchmarks.Sessions;
+
+/// <summary>Nodes with a certificate and a session each at the manager that leads.</summary>
+internal sealed class SimulatedNodes : IAsyncDisposable
+{
+    private const int AtOnce = 8;
+    private const int RowsAtOnce = 500;
+    private const int JoinAttempts = 40;
+
+    private readonly List<SimulatedAgent> _agents = [];
+
+    /// <summary>Completes when the first session has ended.</summary>
+    public Task Ended { get; private set; } = Task.CompletedTask;
+
+    public IReadOnlyList<SimulatedAgent> Agents => _agents;
+
+    /// <summary>Statuses of tasks that the managers have on disk.</summary>
+    public long Confirmed => _agents.Sum(agent => agent.Confirmed);
+
+    /// <summary>At the manager that leads in this process. Completes when all are ready.</summary>
+    /// <param name="told">takes what each node is told of networks; null: they know none</param>
+    public static async Task<SimulatedNodes> StartAsync(
+        RaftGroupHost group, int count, CancellationToken ct, Action<NetworkSet>? told = null) =>
+        await ConnectAsync(await JoinAsync(group, count, told is not null), group.Address, ct, told);
+
+    /// <summary>Each gets its row and its certificate; it counts as down until it has a session.</summary>
+    public static async Task<ImmutableArray<SimulatedNode>> JoinAsync(RaftGroupHost group, int count, bool knowsNetworks)
+    {
+        var now = TimeProvider.System.GetUtcNow();
+        var joined = Enumerable.Range(0, count).Select(number => new Node
+        {
+            Id = new NodeId(IdSource.Secure.Next()),
+            Meta = ObjectMeta.New(now),
+            Description = Describe(number, knowsNetworks),
+            Status = new NodeStatus { State = NodeState.Down, Since = now },
+        }).ToArray();
+        foreach (var part in joined.Chunk(RowsAtOnce))
+            await group.ProposeAsync([.. part.Select(Change.Create)]);
+        return [.. joined.Select(node => new SimulatedNode(node.Description, group.Issue(node.Id, NodeRole.Worker)))];
+    }
+
+    /// <summary>Joins them through the cluster port, as workers without networks.</summary>
+    public static async Task<ImmutableArray<SimulatedNode>> JoinAsync(string manager, string token, int count, CancellationToken ct)
+    {
+        Assert.That(JoinToken.TryParse(token, out var parsed, out var problem), problem);
+        var nodes = new List<SimulatedNode>();
+        foreach (var part in Enumerable.Range(0, count).Chunk(AtOnce))
+            nodes.AddRange(await Task.WhenAll(part.Select(number => JoinOneAsync(Describe(number, knowsNetworks: false)))));
+        return [.. nodes];
+
+        async Task<SimulatedNode> JoinOneAsync(NodeDescription description)
+        {
+            using var retry = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+            for (var attempt = 1; ; attempt++)
+                try
+                {
+                    return new(description, await new JoinClient(TimeProvider.System)
+                        .JoinAsync(manager, parsed!, new JoiningHost(description.Hostname, Availability.Active), ct));
+                }
+                catch (JoinException) when (attempt < JoinAttempts)
+                {
+                    await retry.WaitForNextTickAsync(ct); // the leader limits the rate of joins
+                }
+        }
+    }
+
+    /// <summary>Completes when all are ready.</summary>
+    /// <param name="address">of the manager that leads, <c>ip:port</c></param>
+    /// <param name="told">takes what each node is told of networks; null: they know none</param>
+    public static async Task<SimulatedNodes> ConnectAsync(
+        ImmutableArray<SimulatedNode> joined, string address, CancellationToken ct, Action<NetworkSet>? told = null)
+    {
+        var nodes = new SimulatedNodes();
+        try
+        {
+            // As agents do that have heard of the cluster's settings before.
+            var ping = SilenceLimits.HeartbeatOf(Defaults.NewHeartbeatPeriod, joined.Length) / 2;
+            foreach (var part in joined.Chunk(AtOnce))
+                nodes._agents.AddRange(await Task.WhenAll(part.Select(node => ConnectAsync(node, address, ping, told, ct))));
+            nodes.Ended = Task.WhenAny(nodes._agents.Select(agent => agent.Ended));
+            return nodes;
+        }
+        catch
+        {
+            await nodes.DisposeAsync();
+            throw;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_agents.Select(agent => agent.DisposeAsync().AsTask()));
+    }
+
+    private static NodeDescription Describe(int number, bool knowsNetworks) => new()
+    {
+        Hostname = $"simulated{number}", Runtime = "docker", EngineVersion = "20.10.24",
+        Platform = new Platform { Os = "linux", Architecture = "x86_64" },
+        Resources = new NodeResources { NanoCpus = 64_000_000_000, MemoryBytes = 256L << 30 },
+        Networking = knowsNetworks ? new NodeNetworking() : null,
+    };
+
+    private static async Task<SimulatedAgent> ConnectAsync(
+        SimulatedNode node, string address, TimeSpan ping, Action<NetworkSet>? told, CancellationToken ct)
+    {
+        var connector = ClusterConnector.ForNode(new LiveIdentity(node.Identity), TimeProvider.System);
+        var client = connector.CreateStreamingClient(address, ping);
+        client.DefaultRequestVersion = new Version(2, 0);
+        client.DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact;
+        return await SimulatedAgent.ConnectAsync(client, node.Description, told, ct);
+    }
+}
+
+/// <summary>One that may open sessions.</summary>
+internal sealed record SimulatedNode(NodeDescription Description, NodeIdentity Identity);

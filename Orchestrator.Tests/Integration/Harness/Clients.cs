@@ -1,0 +1,26 @@
+namespace Orchestrator.Tests.Integration.Harness;
+
+/// <summary>Which client a test drives the daemon with.</summary>
+public enum ClientKind
+{
+    Swarmnet,
+    Docker,
+}
+
+/// <summary>The commands that the two clients spell differently.</summary>
+internal static class Clients
+{
+    public static Task<ProgramResult> RunAsync(this DaemonProcess daemon, ClientKind client, params string[] arguments) =>
+        client == ClientKind.Docker ? daemon.DockerAsync(arguments) : daemon.SwarmnetAsync(arguments);
+
+    /// <summary>init, join, join-token and leave: below <c>swarm</c> for docker, at the top for swarmnet.</summary>
+    public static Task<ProgramResult> SwarmAsync(this DaemonProcess daemon, ClientKind client, params string[] arguments) =>
+        client == ClientKind.Docker ? daemon.DockerAsync(["swarm", .. arguments]) : daemon.SwarmnetAsync(arguments);
+
+    /// <summary>Ignores the test where the stock client is not installed.</summary>
+    public static void Require(ClientKind client)
+    {
+        if (client == ClientKind.Docker && !File.Exists("/usr/bin/docker"))
+            Assert.Ignore("needs the docker client in /usr/bin");
+    }
+}

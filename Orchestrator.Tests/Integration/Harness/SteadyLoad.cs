@@ -1,0 +1,173 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Orchestrator.Tests.Integration.Harness;
+
+/// <summary>What became of a load.</summary>
+/// <param name="Failures">when by the clock of the daemons' logs, where, and why</param>
+/// <param name="Answers">how often each was given</param>
+internal sealed record LoadResult(
+    int Count, ImmutableArray<string> Failures, ImmutableSortedDictionary<string, int> Answers);
+
+/// <summary>
+/// Requests to a web server at a steady pace, to each target in turn, whatever became of those before: each over a new
+/// connection, or over those that many clients keep open.
+/// </summary>
+internal sealed class SteadyLoad : IAsyncDisposable
+{
+    /// <summary>No multiple of the number of targets: each of them keeps a connection to each.</summary>
+    private const int KeepingClients = 10;
+
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
+
+    private readonly ImmutableArray<IPEndPoint> _targets;
+    private readonly Func<int, IEnumerable<Request>> _prepare;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly long _start = TimeProvider.System.GetTimestamp();
+    private readonly Lock _lock = new();
+    private readonly List<string> _failures = [];
+    private readonly Dictionary<string, int> _answers = [];
+    private readonly HttpClient[] _clients;
+    private readonly Task<int> _run;
+
+    private SteadyLoad(
+        IEnumerable<IPEndPoint> targets, int aSecond, Func<int, IEnumerable<Request>> prepare, params HttpClient[] clients)
+    {
+        (_targets, _prepare, _clients) = ([.. targets], prepare, clients);
+        _run = Task.Run(() => RunAsync(aSecond));
+    }
+
+    /// <returns>the answer</returns>
+    private delegate Task<string> Request(IPEndPoint target, CancellationToken ct);
+
+    /// <summary>So far.</summary>
+    public int Answered
+    {
+        get
+        {
+            lock (_lock)
+                return _answers.Values.Sum();
+        }
+    }
+
+    private TimeSpan Elapsed => TimeProvider.System.GetElapsedTime(_start);
+
+    /// <summary>New connections, each of which asks one thing and reads to the end.</summary>
+    public static SteadyLoad Start(
+        NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok", string? host = null)
+    {
+        var question = Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\n{(host is null ? "" : $"Host: {host}\r\n")}\r\n");
+        ImmutableArray<IPEndPoint> all = [.. targets];
+        return new(all, aSecond, count => from.Tcp(count, all[0].AddressFamily)
+            .Select(socket => new Request((target, ct) => AskAsync(socket, target, question, ct))));
+    }
+
+    /// <summary>Clients that keep their connections as long as the server does.</summary>
+    public static SteadyLoad StartKept(
+        NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok", string? host = null)
+    {
+        var clients = new HttpClient[KeepingClients];
+        for (var i = 0; i < clients.Length; i++)
+        {
+            clients[i] = from.Http(Limit, keepsConnection: true);
+            clients[i].DefaultRequestHeaders.Host = host;
+        }
+        var next = 0;
+        return new(targets, aSecond, count => Enumerable.Range(0, count).Select(_ => clients[next++ % clients.Length])
+            .Select(client => new Request(async (target, ct) =>
+                (await client.GetStringAsync(new Uri($"http://{target}{path}"), ct)).TrimEnd())), clients);
+    }
+
+    /// <summary>Waits until so many more were answered: what was done before has had its effect on them.</summary>
+    public Task AnsweredMoreAsync(int count)
+    {
+        var enough = Answered + count;
+        return Eventually.True($"{count} more answers", () => Answered >= enough);
+    }
+
+    /// <summary>Starts no more requests, and waits for those that are under way.</summary>
+    public async Task<LoadResult> EndAsync()
+    {
+        await _stop.CancelAsync();
+        return new(await _run, [.. _failures], _answers.ToImmutableSortedDictionary(StringComparer.Ordinal));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await EndAsync();
+        foreach (var client in _clients)
+            client.Dispose();
+        _stop.Dispose();
+    }
+
+    private async Task<int> RunAsync(int aSecond)
+    {
+        var asked = new List<Task>();
+        var mostInStep = (int)Math.Ceiling(2 * aSecond * Step.TotalSeconds); // a machine that stood still makes no crowd
+        using var timer = new PeriodicTimer(Step);
+        while (!_stop.IsCancellationRequested)
+        {
+            var due = Math.Min((int)(Elapsed.TotalSeconds * aSecond) - asked.Count, mostInStep);
+            foreach (var request in _prepare(due))
+                asked.Add(RunAsync(request, _targets[asked.Count % _targets.Length]));
+            await timer.WaitForNextTickAsync();
+        }
+        await Task.WhenAll(asked);
+        return asked.Count;
+    }
+
+    private async Task RunAsync(Request request, IPEndPoint target)
+    {
+        var began = TimeProvider.System.GetUtcNow();
+        using var limit = new CancellationTokenSource(Limit);
+        try
+        {
+            var answer = await request(target, limit.Token);
+            lock (_lock)
+                _answers[answer] = _answers.GetValueOrDefault(answer) + 1;
+        }
+        catch (Exception exception) when (exception is HttpRequestException or OperationCanceledException or IOException)
+        {
+            var why = exception is OperationCanceledException ? $"nothing for {Limit.TotalSeconds} s" : Reasons(exception);
+            lock (_lock)
+                _failures.Add($"{began:HH:mm:ss.fff}Z, {target}, {why}");
+        }
+    }
+
+    private static string Reasons(Exception exception) =>
+        exception.InnerException is { } inner ? $"{exception.Message} {Reasons(inner)}" : exception.Message;
+
+    private static async Task<string> AskAsync(Socket socket, IPEndPoint target, byte[] question, CancellationToken ct)
+    {
+        var step = "connecting";
+        try
+        {
+            using (socket)
+            {
+                await socket.ConnectAsync(target, ct);
+                step = "asking";
+                await socket.SendAsync(question, ct);
+                step = "reading";
+                var answer = await ReadAsync(socket, ct);
+                return answer.Length > 0 ? answer : throw new IOException("it was closed without an answer");
+            }
+        }
+        catch (Exception exception) when (exception is SocketException or OperationCanceledException)
+        {
+            var why = exception is SocketException ? exception.Message : "nothing happened for too long";
+            throw new IOException($"{step}: {why}");
+        }
+    }
+
+    /// <returns>the last line</returns>
+    private static async Task<string> ReadAsync(Socket socket, CancellationToken ct)
+    {
+        var buffer = new byte[4096];
+        var held = 0;
+        while (held < buffer.Length && await socket.ReceiveAsync(buffer.AsMemory(held), ct) is > 0 and var read)
+            held += read;
+        return Encoding.ASCII.GetString(buffer, 0, held).TrimEnd().Split('\n')[^1];
+    }
+}

@@ -1,0 +1,139 @@
+using System.Text;
+
+namespace Orchestrator.Tests.Integration.Images;
+
+/// <summary>Which image the tasks on two hosts run while a private registry gets newer ones under the same tag.</summary>
+[Category("Lab")]
+[NonParallelizable]
+public sealed class ImageLabTests
+{
+    private const string Old = "using the image already on this node";
+
+    private LabCluster _cluster = null!;
+    private RegistryServer _registry = null!;
+
+    private string Image => $"{_registry.Host}/team/app:1";
+
+    [OneTimeSetUp]
+    public async Task UpAsync() => _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2);
+
+    [OneTimeTearDown]
+    public async Task DownAsync()
+    {
+        if (_cluster is not null)
+            await _cluster.DisposeAsync();
+    }
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryDoor.Basic);
+        var pair = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{RegistryServer.User}:{RegistryServer.Password}"));
+        await File.WriteAllTextAsync(Path.Combine(_cluster.Manager.Scratch, "config.json"),
+            $$$"""{"auths":{"{{{_registry.Host}}}":{"auth":"{{{pair}}}"} } }""");
+    }
+
+    [TearDown]
+    public async Task StopAsync()
+    {
+        (await ServiceAsync("rm", "web")).Succeeded();
+        await _cluster.WaitSpreadAsync(0, 0);
+        await _registry.DisposeAsync();
+    }
+
+    [Test]
+    [Category("Long")]
+    public async Task All_tasks_run_what_the_tag_meant_when_it_was_named()
+    {
+        Push("first");
+        await CreateAsync("--replicas", "2");
+        await WaitVersionsAsync("first", "first");
+        Push("second");
+        (await ServiceAsync("scale", "web=4")).Succeeded();
+        await WaitVersionsAsync("first", "first", "first", "first");
+        (await ServiceAsync("update", "--image", Image, "--update-parallelism", "0", "web")).Succeeded();
+        await WaitVersionsAsync("second", "second", "second", "second");
+        (await ServiceAsync("rollback", "web")).Succeeded();
+        await WaitVersionsAsync("first", "first", "first", "first");
+    }
+
+    [Test]
+    public async Task What_is_not_pinned_is_as_new_as_the_registry_and_as_old_as_the_node_when_that_does_not_answer()
+    {
+        Push("first");
+        await CreateAsync("--resolve-image", "never", "--constraint", "node.hostname==host2");
+        await WaitVersionsAsync("first");
+        Push("second");
+        (await ServiceAsync("update", "--force", "web")).Succeeded();
+        await WaitVersionsAsync("second");
+        Assert.That((await ServiceAsync("ps", "--format", "{{.Notice}}", "web")).Succeeded(), Does.Not.Contain(Old));
+
+        Push("third");
+        _registry.Instead = http =>
+        {
+            http.Response.StatusCode = 503;
+            return Task.CompletedTask;
+        };
+        (await ServiceAsync("update", "--force", "web")).Succeeded();
+        await WaitVersionsAsync("second");
+        Assert.That((await ServiceAsync("ps", "--format", "{{.Notice}}", "web")).Succeeded(), Does.Contain(Old));
+    }
+
+    [Test]
+    [Category("Long")]
+    public async Task Whoever_calls_the_services_hook_gives_all_tasks_the_newest_image()
+    {
+        Push("first");
+        await CreateAsync("--replicas", "2");
+        await WaitVersionsAsync("first", "first");
+        var address = (await ServiceAsync("hook", "web")).Succeeded();
+
+        Push("second");
+        Assert.That(await CallAsync(address), Does.Contain("\"Changed\":true"), "the same tag means another image");
+        await WaitVersionsAsync("second", "second");
+        Assert.That(await CallAsync(address), Does.Contain("\"Changed\":false"));
+        Push("third", "2");
+        await CallAsync($"{address}?tag=2");
+        await WaitVersionsAsync("third", "third");
+
+        Assert.That(await CallAsync($"{address}?tag=3"), Does.Contain("service web was not updated").And.Contain("manifest unknown"));
+        await WaitVersionsAsync("third", "third");
+        var history = (await ServiceAsync("history", "web")).Succeeded();
+        Assert.That(history.Split('\n').Count(line => line.Contains("hook ")), Is.EqualTo(2), history);
+    }
+
+    /// <summary>As a pipeline does it that reaches the manager from another network.</summary>
+    private async Task<string> CallAsync(string address)
+    {
+        var url = new UriBuilder(address) { Host = _cluster.Lab.Address(1) }.Uri;
+        return (await _cluster.Lab.ClientAsync("curl", "-sSkm20", "-X", "POST", url.AbsoluteUri)).Succeeded();
+    }
+
+    private void Push(string version, string tag = "1") => _registry.Push("team/app", tag,
+        [("busybox", File.ReadAllBytes("/bin/busybox")), ("version", Encoding.UTF8.GetBytes(version))], "linux/amd64");
+
+    private async Task CreateAsync(params string[] options)
+    {
+        var made = await ServiceAsync(["create", "--name", "web", "--with-registry-auth", "--stop-grace-period", "1s", .. options,
+            Image, "/busybox", "sleep", "36000"]);
+        made.Succeeded();
+        Assert.That(made.Errors, Does.Not.Contain("Warning"));
+    }
+
+    private Task<ProgramResult> ServiceAsync(params string[] arguments) => Programs.RunAsync("/usr/bin/env",
+        [$"DOCKER_CONFIG={_cluster.Manager.Scratch}", _cluster.Manager.Program, "--host", $"unix://{_cluster.Manager.Socket}",
+            "service", .. arguments]);
+
+    private async Task WaitVersionsAsync(params string[] expected) => await Eventually.Get(
+        $"containers of the versions {string.Join(", ", expected)}", VersionsAsync, seen => seen.SequenceEqual(expected));
+
+    private async Task<string[]> VersionsAsync()
+    {
+        var versions = new List<string>();
+        for (var host = 1; host <= 2; host++)
+            foreach (var container in await _cluster.ContainersAsync(host))
+                versions.Add((await Programs.RunAsync("docker", "-H", $"unix://{_cluster.Lab.Socket(host)}", "exec", container,
+                    "/busybox", "cat", "/version")).Output); // empty when it has just ended
+        return [.. versions.Order()];
+    }
+}

@@ -1,0 +1,289 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Networks.Routing;
+using Orchestrator.Tests.Support.Networks;
+
+namespace Orchestrator.Tests.Integration.Networks;
+
+/// <summary>
+/// The real process, on a host that is a network namespace, asked by a task. The host's name server is one of the test
+/// on that host's own loopback.
+/// </summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Lab"), Category("Component")]
+public sealed class HelperTests : IAsyncDisposable
+{
+    private static readonly TaskId Asker = new("a1b2c3d4e5f6g7h8i9j0k1l2m");
+    private static readonly IPEndPoint Names = IPEndPoint.Parse("169.254.77.53:53");
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("snhelper").FullName;
+    private readonly List<HelperLauncher> _launchers = [];
+    private readonly List<Socket> _servers = [];
+    private ConnectorLab _lab = null!;
+    private NetworkSpace _task = null!;
+    private HelperOptions _options = null!;
+
+    /// <summary>That askers and callers of the plugin have got so far.</summary>
+    private int _answers;
+    private int _calls;
+
+    private string PluginSocket => Path.Combine(_directory, "plugins", "swarmnet.sock");
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _lab = await ConnectorLab.CreateAsync();
+        var pid = await _lab.StartTaskAsync();
+        _task = NetworkSpace.OfProcess(pid);
+        using var connector = new Connector(_lab.Programs, _lab.Router, _lab.HostPid);
+        var attachment = Attachment.Parse("gate@1 addr@10.0.1.5 gw@10.0.1.1 net@1 subnet@10.0.1.0/24 mtu@1450")!;
+        await connector.JoinAsync(Asker, pid, [attachment], default);
+
+        _options = new HelperOptions(
+            Path.Combine(_directory, "network"), Path.Combine(_directory, "names"), _lab.Router, PluginSocket,
+            Path.Combine(_directory, "resolv.conf"));
+        Directory.CreateDirectory(_options.Directory);
+        await File.WriteAllTextAsync(_options.Resolvers, "nameserver 127.0.0.1\n");
+        Serve("127.0.0.1", "192.0.2.1");
+        WriteNames("10.0.1.2");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var launcher in _launchers)
+            await launcher.EndAsync();
+        foreach (var server in _servers)
+            server.Dispose();
+        if (_lab is not null)
+            await _lab.DisposeAsync();
+        Directory.Delete(_directory, recursive: true);
+    }
+
+    [Test]
+    public async Task A_task_is_answered_by_the_cluster_and_by_the_hosts_name_servers()
+    {
+        await Launcher("one").EnsureAsync(default);
+
+        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await AskAsync("web", isStream: true), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await AskAsync("example.com"), Is.EqualTo("192.0.2.1 60"));
+        Assert.That(await AskAsync("example.com", isStream: true), Is.EqualTo("192.0.2.1 60"));
+    }
+
+    [Test]
+    public async Task What_the_daemon_and_the_host_write_counts_at_once()
+    {
+        await Launcher("one").EnsureAsync(default);
+        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await AskAsync("example.com"), Is.EqualTo("192.0.2.1 60"));
+
+        for (var i = 10; i < 40; i++)
+        {
+            WriteNames($"10.0.1.{i}");
+            Assert.That(await AskAsync("web"), Is.EqualTo($"10.0.1.{i} 600"));
+        }
+        await File.WriteAllTextAsync(_options.NamesFile, "{ half");
+        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.39 600"), "a damaged file leaves what was there");
+
+        Serve("127.0.0.2", "192.0.2.2");
+        await File.WriteAllTextAsync(_options.Resolvers, "nameserver 127.0.0.2\n");
+        Assert.That(await AskAsync("example.com"), Is.EqualTo("192.0.2.2 60"));
+    }
+
+    [Test]
+    public async Task No_question_is_lost_while_another_binary_takes_its_place()
+    {
+        await Launcher("one").EnsureAsync(default);
+        using var end = new CancellationTokenSource();
+        var asking = Enumerable.Range(0, 8).Select(i => AskOnAsync(i, end.Token)).ToArray();
+        var calling = CallOnAsync(end.Token);
+
+        var pids = new HashSet<int>();
+        foreach (var name in new[] { "two", "three", "four", "five" })
+        {
+            await Launcher(name).EnsureAsync(default);
+            pids.Add(HelperRecord.Load(_options.RecordFile)!.Pid);
+            var (answers, calls) = (_answers, _calls);
+            await Eventually.True("answers of the new one", () =>
+                asking.Append(calling).Any(task => task.IsFaulted) || (_answers > answers + 50 && _calls > calls + 5));
+        }
+        await end.CancelAsync();
+
+        Assert.That(pids, Has.Count.EqualTo(4));
+        await Task.WhenAll(asking.Append(calling));
+    }
+
+    [Test]
+    public async Task One_that_is_there_stays_and_one_that_was_killed_is_started_again()
+    {
+        var launcher = Launcher("one");
+        await launcher.EnsureAsync(default);
+        var first = HelperRecord.Load(_options.RecordFile)!;
+        await launcher.EnsureAsync(default);
+        await Launcher("one").EnsureAsync(default);
+        Assert.That(HelperRecord.Load(_options.RecordFile), Is.EqualTo(first));
+
+        using (var process = System.Diagnostics.Process.GetProcessById(first.Pid))
+            process.Kill();
+        await Eventually.True("its end", () => !first.Lives);
+        await launcher.EnsureAsync(default);
+
+        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await PluginAsync(), Does.Contain("NetworkDriver"));
+    }
+
+    [Test]
+    public async Task Nothing_is_left_when_the_node_has_left_its_cluster()
+    {
+        var launcher = Launcher("one");
+        await launcher.EnsureAsync(default);
+        var helper = HelperRecord.Load(_options.RecordFile)!;
+
+        await launcher.EndAsync();
+        await launcher.EndAsync();
+
+        Assert.That((helper.Lives, File.Exists(PluginSocket), File.Exists(_options.RecordFile)), Is.EqualTo((false, false, false)));
+    }
+
+    [Test]
+    public async Task It_ends_by_itself_when_the_daemons_directory_is_gone()
+    {
+        await Launcher("one").EnsureAsync(default);
+        var helper = HelperRecord.Load(_options.RecordFile)!;
+        Directory.Delete(_options.Directory, recursive: true);
+        await Eventually.True("its end", () => !helper.Lives);
+        Assert.That(File.Exists(PluginSocket), Is.False);
+    }
+
+    [Test]
+    public async Task Why_it_does_not_start_is_said()
+    {
+        _options = _options with { Router = "/run/netns/nowhere-at-all" };
+        var error = await Assert.ThrowsAsync<NetworkException>(() => Launcher("one").EnsureAsync(default));
+        Assert.That(error!.Message, Does.Contain("failed to start").And.Contain("/run/netns/nowhere-at-all"));
+    }
+
+    [Test]
+    public async Task It_has_nothing_of_who_started_it()
+    {
+        await Launcher("one").EnsureAsync(default);
+        var pid = HelperRecord.Load(_options.RecordFile)!.Pid;
+        var stat = await File.ReadAllTextAsync($"/proc/{pid}/stat");
+        Assert.That(stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[3], Is.EqualTo($"{pid}"), "a session of its own");
+        Assert.That(await File.ReadAllTextAsync($"/proc/{pid}/environ"), Does.Not.Contain("HOME="));
+        Assert.That(new FileInfo($"/proc/{pid}/fd/1").LinkTarget, Is.EqualTo("/dev/null"));
+        Assert.That(new FileInfo($"/proc/{pid}/cwd").LinkTarget, Is.EqualTo("/"));
+    }
+
+    /// <summary>A binary for each name, which runs on the lab's host.</summary>
+    private HelperLauncher Launcher(string name)
+    {
+        var binary = Path.Combine(_directory, name);
+        if (!File.Exists(binary))
+        {
+            File.WriteAllText(binary, $"#!/bin/sh\nexec nsenter --net={_lab.Host} {Programs.Swarmnet} \"$@\"\n");
+            File.SetUnixFileMode(binary, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        }
+        var launcher = new HelperLauncher(_options, binary, TimeProvider.System);
+        _launchers.Add(launcher);
+        return launcher;
+    }
+
+    private void WriteNames(string address)
+    {
+        var table = new DnsTable
+        {
+            Askers = { ["10.0.1.5"] = [1] },
+            Networks = { [1] = new NamedNetwork { Name = "one", Names = { ["web"] = new NamedAddresses([address], [], true) } } },
+        };
+        File.WriteAllText(_options.NamesFile + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable));
+        File.Move(_options.NamesFile + ".new", _options.NamesFile, overwrite: true);
+    }
+
+    /// <summary>Asks again and again, each time once; a question without an answer fails the test.</summary>
+    private async Task AskOnAsync(int number, CancellationToken ct)
+    {
+        var name = number % 2 == 0 ? "web" : "example.com";
+        for (; !ct.IsCancellationRequested; Interlocked.Increment(ref _answers))
+            Assert.That(await AskAsync(name, isStream: number % 4 > 1), Does.Contain(".0"), $"{name} after {_answers}");
+    }
+
+    private async Task CallOnAsync(CancellationToken ct)
+    {
+        for (; !ct.IsCancellationRequested; Interlocked.Increment(ref _calls))
+            Assert.That(await PluginAsync(), Does.Contain("NetworkDriver"), $"after {_calls}");
+    }
+
+    /// <returns>the records, or why there are none</returns>
+    private async Task<string> AskAsync(string name, bool isStream = false)
+    {
+        using var limit = new CancellationTokenSource(Patience);
+        using var socket = isStream ? _task.Tcp() : _task.Udp();
+        await socket.ConnectAsync(Names, limit.Token);
+        var question = DnsMessages.Ask(name, DnsMessages.A);
+        if (isStream)
+        {
+            await DnsStream.WriteAsync(socket, question, limit.Token);
+            return Text((await DnsStream.ReadAsync(socket, limit.Token))!);
+        }
+        await socket.SendAsync(question, limit.Token);
+        var buffer = new byte[512];
+        return Text(buffer[..await socket.ReceiveAsync(buffer, limit.Token)]);
+
+        static string Text(byte[] reply) => DnsMessages.Read(reply) is { Records: [_, ..] records }
+            ? string.Join(',', records)
+            : $"reason {reply[3] & 15}";
+    }
+
+    private async Task<string> PluginAsync()
+    {
+        using var limit = new CancellationTokenSource(Patience);
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(PluginSocket), limit.Token);
+        await socket.SendAsync("POST /Plugin.Activate HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(), limit.Token);
+        await using var stream = new NetworkStream(socket);
+        using var reader = new StreamReader(stream);
+        return await reader.ReadToEndAsync(limit.Token);
+    }
+
+    /// <summary>A name server on the host's loopback that knows one address for all names.</summary>
+    private void Serve(string server, string address)
+    {
+        var place = new IPEndPoint(IPAddress.Parse(server), 53);
+        var host = new NetworkSpace(_lab.Host);
+        var datagrams = host.Udp();
+        datagrams.Bind(place);
+        var streams = host.Tcp();
+        streams.Bind(place);
+        streams.Listen();
+        _servers.AddRange([datagrams, streams]);
+        _ = DatagramsAsync();
+        _ = StreamsAsync();
+
+        async Task DatagramsAsync()
+        {
+            var buffer = new byte[512];
+            while (true)
+            {
+                var received = await datagrams.ReceiveFromAsync(buffer, new IPEndPoint(IPAddress.Any, 0));
+                await datagrams.SendToAsync(
+                    DnsMessages.Reply(buffer[..received.ReceivedBytes], 0, address), received.RemoteEndPoint);
+            }
+        }
+
+        async Task StreamsAsync()
+        {
+            while (true)
+            {
+                using var connection = await streams.AcceptAsync();
+                if (await DnsStream.ReadAsync(connection, default) is { } question)
+                    await DnsStream.WriteAsync(connection, DnsMessages.Reply(question, 0, address), default);
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using System.Net;
+using Orchestrator.Tests.Integration.Networks;
+using Orchestrator.Tests.Integration.Volumes;
+using Orchestrator.Tests.Support.Upgrades;
+
+namespace Orchestrator.Tests.Integration.Upgrades;
+
+/// <summary>Traffic between nodes of version 0.2 and of this version. Host I runs the service webI.</summary>
+[TestFixture("docker"), TestFixture("process", Category = "Long")]
+[Category("Lab"), NonParallelizable]
+internal sealed class NetworkUpgradeTests(string runtime)
+{
+    private static readonly int[] Hosts = [1, 2, 3];
+
+    private LabCluster _cluster = null!;
+
+    private Lab Lab => _cluster.Lab;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _cluster = await LabCluster.StartAsync(
+            ClientKind.Swarmnet, Hosts.Length, runtime, program: ReleasedVersion.Require(ReleasedVersion.Second));
+        await _cluster.MustAsync("network create -d overlay --subnet 10.20.1.0/24 --ipv6 --subnet fd20:1::/64 app");
+        foreach (var host in Hosts)
+            await _cluster.CreateWebAsync(
+                $"web{host}", "--network", "app", "-p", $"{PortOf(host)}:80", "--constraint", $"node.hostname==host{host}");
+    }
+
+    [TearDown]
+    public async Task StopAsync()
+    {
+        if (_cluster is not null)
+            await _cluster.DisposeAsync();
+    }
+
+    [Test]
+    public async Task Tasks_and_clients_reach_every_service_at_each_step_of_an_upgrade()
+    {
+        await WaitForAllPathsAsync("before the upgrade");
+        var tasks = await TasksAsync();
+
+        await UpgradeUnderLoadAsync(2);
+        await WaitForAllPathsAsync("with an old manager and an upgraded worker");
+        await UpgradeUnderLoadAsync(1);
+        await WaitForAllPathsAsync("with an upgraded manager and an old worker");
+        Assert.That((await TasksAsync()).Select(task => task.Pid), Is.EqualTo(tasks.Select(task => task.Pid)));
+
+        // Old and upgraded nodes must learn each other's new task addresses from the upgraded manager.
+        await _cluster.MustAsync("service update --force --update-monitor 1s web2");
+        await _cluster.MustAsync("service update --force --update-monitor 1s web3");
+        await WaitForAllPathsAsync("after tasks were replaced");
+
+        await UpgradeUnderLoadAsync(3);
+        await WaitForAllPathsAsync("after the upgrade");
+    }
+
+    private static int PortOf(int host) => 8600 + host;
+
+    private Task<TaskReading[]> TasksAsync() =>
+        Task.WhenAll(Hosts.Select(async host => (await _cluster.Api.WaitRunningAsync($"web{host}", 1))[0]));
+
+    private async Task UpgradeUnderLoadAsync(int host)
+    {
+        var virtualAddresses = await Task.WhenAll(Hosts.Select(other => _cluster.VirtualAddressAsync($"web{other}", "app")));
+        await using var outside = SteadyLoad.Start(
+            Lab.Client, Hosts.SelectMany(entry => Hosts.Select(other => Lab.At(entry, PortOf(other)))), 30);
+        await using var inside = SteadyLoad.Start(
+            (await TasksAsync())[host - 1].Network(),
+            virtualAddresses.Select(address => new IPEndPoint(IPAddress.Parse(address), 80)), 15);
+
+        var daemon = _cluster.Daemon(host);
+        await daemon.TerminateAsync();
+        daemon.Program = Programs.Swarmnet;
+        await daemon.StartAgainAsync();
+        await WaitForAllPathsAsync($"after the restart of host{host}");
+        await outside.AnsweredMoreAsync(90);
+
+        Assert.That((await outside.EndAsync()).Failures, Is.Empty, $"clients, during the upgrade of host{host}");
+        Assert.That((await inside.EndAsync()).Failures, Is.Empty, $"the task on host{host}, during its upgrade");
+    }
+
+    private async Task WaitForAllPathsAsync(string stage) => await Eventually.Get(
+        $"a response on every path {stage}", async () => string.Join('\n', await BrokenPathsAsync()), broken => broken.Length == 0);
+
+    private async Task<List<string>> BrokenPathsAsync()
+    {
+        var broken = new List<string>();
+        var tasks = await TasksAsync();
+        foreach (var target in Hosts)
+        {
+            var (service, task) = ($"web{target}", tasks[target - 1]);
+            var virtualAddress = await _cluster.VirtualAddressAsync(service, "app");
+            foreach (var host in Hosts)
+            {
+                await CallAsync("the client", Lab.Client, Lab.Address(host), PortOf(target));
+                await CallAsync("the client", Lab.Client, Lab.Address6(host), PortOf(target));
+
+                var caller = tasks[host - 1];
+                var resolved = await _cluster.LookUpAsync(caller, service);
+                if (!resolved.SequenceEqual([virtualAddress]))
+                    broken.Add($"web{host} resolves {service} to [{string.Join(' ', resolved)}]");
+                foreach (var address in task.AddressesOn("app").Add(virtualAddress))
+                    await CallAsync($"web{host}", caller.Network(), address, 80);
+                foreach (var entry in Hosts)
+                    await CallAsync($"web{host}", caller.Network(), Lab.Address(entry), PortOf(target));
+            }
+
+            async Task CallAsync(string caller, NetworkSpace from, string address, int port)
+            {
+                var response = await from.AskAsync(address, port);
+                if (!response.StartsWith(task.NameOf(service), StringComparison.Ordinal))
+                    broken.Add($"{caller} to {address} port {port}: {response}");
+            }
+        }
+        return broken;
+    }
+}

@@ -1,0 +1,171 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Orchestrator.Core.Security;
+using Orchestrator.Tests.Integration.Chaos;
+using Orchestrator.Tests.Support.Upgrades;
+
+namespace Orchestrator.Tests.Integration.Upgrades;
+
+/// <summary>What a released version has stored opens, whole, and then has what this version has.</summary>
+[TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second), TestFixture(ReleasedVersion.Third)]
+internal sealed class ReleasedDataTests(string release)
+{
+    private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release);
+    private DaemonProcess _daemon = null!;
+    private Lab? _lab;
+
+    private bool IsFirst => release == ReleasedVersion.First;
+
+    /// <summary>Services with networks change their host, so they get a lab host.</summary>
+    [SetUp]
+    public async Task BeginAsync()
+    {
+        _lab = IsFirst ? null : await Lab.HostsAsync(1);
+        _daemon = DaemonProcess.Prepare(new DaemonSetup { Hostname = "old1", Prefix = _lab?.RunIn(1) ?? [] });
+    }
+
+    [TearDown]
+    public async Task EndAsync()
+    {
+        try
+        {
+            if (_daemon is not null)
+                await _daemon.DisposeAsync();
+        }
+        finally
+        {
+            if (_lab is not null)
+                await _lab.DisposeAsync();
+        }
+    }
+
+    [Test]
+    public async Task Its_data_directory_opens_and_its_services_run_again()
+    {
+        await ExtractAsync();
+        var stored = Path.Combine(_daemon.DataDirectory, "node.json");
+        await File.WriteAllTextAsync(stored, (await File.ReadAllTextAsync(stored)).Replace(":25377", ":0"));
+        await _daemon.StartAgainAsync();
+        await CheckAsync();
+        var node = JsonNode.Parse(await ReadAsync("node.json"))![0]!;
+        var shown = await _daemon.Api.ReadAsync($"/nodes/{(string)node["ID"]!}");
+        Assert.That(Missing(node["Spec"]!, shown["Spec"], "Spec"), Is.Empty);
+        await _daemon.Api.WaitRunningAsync("web", IsFirst ? 3 : 2);
+        if (release == ReleasedVersion.Second)
+            await Eventually.True("a process for each of the 9 tasks", () => _daemon.TaskProcesses().Length == 9);
+        if (release == ReleasedVersion.Third)
+            await CheckNodeDataAsync();
+        (await _daemon.Api.UpdateAsync("web", spec => spec["Mode"]!["Replicated"]!["Replicas"] = 4)).Succeeded();
+        await _daemon.Api.WaitRunningAsync("web", 4);
+        await CheckSecretsAsync();
+    }
+
+    [Test]
+    public async Task Its_backup_is_restored()
+    {
+        await _daemon.StartAgainAsync();
+        var passphrase = Path.Combine(_daemon.Scratch, "passphrase");
+        await File.WriteAllTextAsync(passphrase, "correct horse battery");
+        (await _daemon.SwarmnetAsync("restore", "--passphrase-file", passphrase, "--listen-addr", "127.0.0.1:0",
+            Path.Combine(_data, "old.bak"))).Succeeded();
+        await CheckAsync();
+        await CheckSecretsAsync();
+    }
+
+    /// <summary>Managers of both versions side by side hold the same, whoever applies an entry.</summary>
+    [Test]
+    public async Task Its_log_gives_the_state_that_it_has_made_of_it_itself()
+    {
+        await ExtractAsync();
+        var node = (string)JsonNode.Parse(await ReadAsync("node.json"))![0]!["ID"]!;
+        var member = RecoveredMember.Open(Path.Combine(_daemon.DataDirectory, "raft"), node);
+        Assert.That(member.SnapshotIndex, Is.GreaterThan(0));
+        Assert.That(member.Replayed(member.SnapshotIndex).Bytes, Is.EqualTo(member.StateAt(member.SnapshotIndex).Bytes));
+    }
+
+    private Task<string> ReadAsync(string file) => File.ReadAllTextAsync(Path.Combine(_data, file));
+
+    private async Task ExtractAsync()
+    {
+        var parent = Path.GetDirectoryName(_daemon.DataDirectory)!;
+        (await Programs.RunAsync("tar", "xzf", Path.Combine(_data, "data.tar.gz"), "-C", parent)).Succeeded();
+    }
+
+    private async Task CheckAsync()
+    {
+        foreach (var service in JsonNode.Parse(await ReadAsync("inspect.json"))!.AsArray())
+        {
+            var shown = await _daemon.Api.ReadAsync($"/services/{(string)service!["ID"]!}?insertDefaults=true");
+            foreach (var part in (string[])["ID", "CreatedAt", "Spec", "PreviousSpec"])
+                Assert.That(Missing(service[part]!, shown[part], part), Is.Empty);
+            Assert.That(Addresses(shown), Is.SupersetOf(Addresses(service)));
+        }
+        foreach (var kind in IsFirst ? [] : (string[])["networks", "secrets", "configs", "hooks"])
+            await CheckObjectsAsync(kind);
+        var token = (string)(await _daemon.Api.ReadAsync("/swarm"))["JoinTokens"]!["Worker"]!;
+        Assert.That(token, Is.EqualTo((await ReadAsync("worker-token")).Trim()));
+        await Eventually.Get("the network that a new cluster has", () => _daemon.Api.ReadAsync("/networks"),
+            networks => networks.AsArray().Any(network => (string?)network!["Name"] == "ingress"));
+        if (release == ReleasedVersion.Third)
+            await CheckFactsAsync();
+    }
+
+    private async Task CheckFactsAsync()
+    {
+        const string script = """program=$1 host=$2; s() { "$program" -H "$host" "$@"; }; . "$0"; facts""";
+        var facts = await Programs.RunAsync(
+            "bash", "-c", script, Path.Combine(_data, "facts.sh"), Programs.Swarmnet, $"unix://{_daemon.Socket}");
+        Assert.That(facts.Succeeded(), Is.EqualTo((await ReadAsync("facts.txt")).Trim()));
+    }
+
+    /// <summary>What a data directory has and a backup lacks.</summary>
+    private async Task CheckNodeDataAsync()
+    {
+        var row = (await ReadAsync("volume-row")).Trim();
+        await Eventually.Get("the volume's data in its task", () => _daemon.SwarmnetAsync("exec", "db", "cat", "/mnt/row"),
+            result => result.Output.Trim() == row);
+        await Eventually.Get("the pod's sidecar", () => _daemon.SwarmnetAsync("exec", "-c", "side", "pod", "true"),
+            result => result.ExitCode == 0);
+        Assert.That((await _daemon.SwarmnetAsync("audit")).Succeeded(), Does.Match("create service.*pod"));
+    }
+
+    private static string[] Addresses(JsonNode service) =>
+        [.. (service["Endpoint"]?["VirtualIPs"]?.AsArray() ?? []).Select(entry => (string?)entry!["Addr"]).OfType<string>()];
+
+    private async Task CheckObjectsAsync(string kind)
+    {
+        foreach (var stored in JsonNode.Parse(await ReadAsync($"{kind}.json"))!.AsArray().Cast<JsonObject>())
+        {
+            // These follow the tasks and the events.
+            foreach (var changing in (string[])["Containers", "Peers", "Done", "Version"])
+                stored.Remove(changing);
+            var path = $"/{kind}/{stored["ID"] ?? stored["Id"]}";
+            Assert.That(Missing(stored, await _daemon.Api.ReadAsync(path), path), Is.Empty);
+        }
+    }
+
+    /// <summary>Reads the log that the daemon leaves: the API shows no secret, and rejects the token once it expires.</summary>
+    private async Task CheckSecretsAsync()
+    {
+        if (IsFirst)
+            return;
+        var node = (string)(await _daemon.Api.ReadAsync("/info"))["Swarm"]!["NodeID"]!;
+        await _daemon.Kill9Async();
+        var member = RecoveredMember.Open(Path.Combine(_daemon.DataDirectory, "raft"), node);
+        var state = member.StateAt(member.LastIndex).Store;
+        var versions = state.Secrets.Values.Where(secret => secret.Name == "password").OrderBy(secret => secret.Number);
+        Assert.That(versions.Select(secret => Encoding.UTF8.GetString(secret.Data.Span).Trim()), Is.EqualTo(new[] { "first", "second" }));
+        var token = AccessToken.TryParse((await ReadAsync("ui-token")).Trim())!;
+        var stored = state.PageTokens[token.Id];
+        Assert.That((token.Fits(stored.Digest), stored.LooksOnly, stored.ExpiresAt.Year), Is.EqualTo((true, true, 2027)));
+    }
+
+    /// <summary>What was shown and is not any more; more may be there.</summary>
+    private static IEnumerable<string> Missing(JsonNode expected, JsonNode? shown, string path) => expected switch
+    {
+        JsonObject parts => parts.SelectMany(part => Missing(part.Value!, shown?[part.Key], $"{path}.{part.Key}")),
+        JsonArray items => items.SelectMany((item, at) =>
+            Missing(item!, (shown as JsonArray)?.ElementAtOrDefault(at), $"{path}[{at}]")),
+        _ => JsonNode.DeepEquals(expected, shown) ? [] : [$"{path}: was {expected}, is {shown?.ToJsonString() ?? "gone"}"],
+    };
+}

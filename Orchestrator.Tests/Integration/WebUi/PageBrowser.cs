@@ -1,0 +1,89 @@
+using System.Collections.Concurrent;
+using Microsoft.Playwright;
+
+namespace Orchestrator.Tests.Integration.WebUi;
+
+/// <summary>
+/// The browser that <c>SWARMNET_TEST_BROWSER</c> names, or the machine's Chromium. Its headless shell is preferred,
+/// because it needs half the CPU time.
+/// </summary>
+internal sealed class PageBrowser : IAsyncDisposable
+{
+    /// <summary>Milliseconds: another test may need the machine at the same time.</summary>
+    private const float Patience = 60_000;
+
+    private readonly IPlaywright _driver;
+    private readonly IBrowser _browser;
+    private readonly ConcurrentQueue<string> _errors = new();
+    private readonly ConcurrentQueue<string> _failedRequests = new();
+
+    private PageBrowser(IPlaywright driver, IBrowser browser) => (_driver, _browser) = (driver, browser);
+
+    public static async Task<PageBrowser> StartAsync()
+    {
+        var name = Environment.GetEnvironmentVariable("SWARMNET_TEST_BROWSER") is { Length: > 0 } named ? named
+            : Programs.Find("chromium-headless-shell") ?? "chromium";
+        var program = Programs.Find(name);
+        if (program is null)
+            Assert.Ignore($"needs {name}");
+        var driver = await Playwright.CreateAsync();
+        Assertions.SetDefaultExpectTimeout(Patience);
+        return new PageBrowser(driver, await driver.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
+        {
+            ExecutablePath = program,
+        }));
+    }
+
+    /// <summary>A browser without a past, at the address that the command prints.</summary>
+    /// <param name="arguments">of swarmnet ui</param>
+    public async Task<IPage> OpenAsync(DaemonProcess daemon, params string[] arguments) =>
+        await OpenAsync((await daemon.SwarmnetAsync(["ui", "--no-open", .. arguments])).Succeeded());
+
+    public async Task<IPage> OpenAsync(string address)
+    {
+        var context = await _browser.NewContextAsync(new BrowserNewContextOptions
+        {
+            ViewportSize = new ViewportSize { Width = 1400, Height = 900 },
+        });
+        context.SetDefaultTimeout(Patience);
+        var page = await context.NewPageAsync();
+        page.PageError += (_, error) => _errors.Enqueue(error);
+        page.RequestFailed += (_, request) => _failedRequests.Enqueue($"{request.Url}: {request.Failure}");
+        page.Console += (_, message) =>
+        {
+            if (message.Text.Contains("Content Security Policy"))
+                _errors.Enqueue(message.Text);
+        };
+        await page.GotoAsync(address);
+        return page;
+    }
+
+    /// <summary>Closes the pages, none of which may have had an error. What they show is kept when the test failed.
+    /// </summary>
+    public async Task CloseAllAsync()
+    {
+        var test = TestContext.CurrentContext;
+        foreach (var context in _browser.Contexts)
+        {
+            if (test.Result.Outcome.Status == NUnit.Framework.Interfaces.TestStatus.Failed)
+                foreach (var page in context.Pages)
+                {
+                    var picture = Path.Combine(test.WorkDirectory, $"{test.Test.Name}.png");
+                    await page.ScreenshotAsync(new PageScreenshotOptions { Path = picture });
+                    TestContext.AddTestAttachment(picture);
+                }
+            await context.CloseAsync();
+        }
+        while (_failedRequests.TryDequeue(out var request))
+            await TestContext.Out.WriteLineAsync($"failed request: {request}");
+        string[] errors = [.. _errors];
+        _errors.Clear();
+        Assert.That(errors, Is.Empty);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _browser.DisposeAsync();
+        _driver.Dispose();
+    }
+}

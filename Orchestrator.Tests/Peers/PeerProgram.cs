@@ -1,7 +1,0 @@
-namespace Orchestrator.Tests.Peers;
-
-/// <summary>What this assembly does when it is started as a program instead of by a test runner.</summary>
-internal static class PeerProgram
-{
-    private static Task Main(string[] arguments) => DotNextMember.RunAsync(DotNextSetup.Parse(arguments));
-}

@@ -1,0 +1,223 @@
+using System.Collections.Concurrent;
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Core.Images;
+using Orchestrator.Tests.Support.Harness;
+
+namespace Orchestrator.Tests.Support.Builders;
+
+public enum RegistryDoor
+{
+    Open,
+    Basic,
+
+    /// <summary>A token for one repository, given for the password.</summary>
+    Token,
+}
+
+/// <summary>
+/// A registry without TLS, for who has its password, on a loopback port or in a lab. An engine can pull its images.
+/// </summary>
+internal sealed class RegistryServer : IAsyncDisposable
+{
+    public const string User = "ann";
+    public const string Password = "pass:word";
+
+    private const string ImageType = "application/vnd.docker.distribution.manifest.v2+json";
+    private const string ListType = "application/vnd.oci.image.index.v1+json";
+
+    private readonly WebApplication _app;
+    private readonly RegistryDoor _door;
+    private readonly ConcurrentDictionary<string, (string Type, byte[] Body)> _content = new();
+
+    private RegistryServer(RegistryDoor door, Action<IWebHostBuilder> listen)
+    {
+        _door = door;
+        var builder = TestServer.CreateBuilder();
+        listen(builder.WebHost);
+        _app = builder.Build();
+        _app.Run(AnswerAsync);
+    }
+
+    /// <summary><c>ip:port</c>, the first part of its images' names.</summary>
+    public string Host => new Uri(_app.Urls.Single()).Authority;
+
+    /// <summary>Paths that were read, with what was shown: <c>/v2/app/manifests/1 Bearer</c>.</summary>
+    public ConcurrentQueue<string> Asked { get; } = new();
+
+    /// <summary>What every question is answered with instead.</summary>
+    public Func<HttpContext, Task>? Instead { get; set; }
+
+    public RegistryCredentials Credentials => new() { User = User, Password = Password, Server = Host };
+
+    public static async Task<RegistryServer> StartAsync(RegistryDoor door = RegistryDoor.Open)
+    {
+        var server = new RegistryServer(door, web => web.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0)));
+        await server._app.StartAsync();
+        return server;
+    }
+
+    /// <summary>The lab's hosts reach it at its router.</summary>
+    public static async Task<RegistryServer> StartAsync(Lab lab, RegistryDoor door)
+    {
+        var server = new RegistryServer(door, web => web
+            .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Parse(lab.RouterAddress), 0))
+            .UseSockets(sockets => sockets.CreateBoundListenSocket = endpoint =>
+            {
+                var socket = lab.Router.Tcp();
+                socket.Bind(endpoint);
+                return socket;
+            }));
+        await server._app.StartAsync();
+        return server;
+    }
+
+    /// <summary>A client that reaches nothing but this host.</summary>
+    public static RegistryClient Client(TimeProvider? time = null) =>
+        new(() => new ThisHostOnly(), new InsecureRegistries(), time ?? TimeProvider.System);
+
+    /// <summary>An image for one platform, or a list of images; what the tag meant before is still there by digest.</summary>
+    /// <param name="platforms"><c>linux/arm/v7</c></param>
+    /// <returns>the digest</returns>
+    public string Push(string repository, string tag, params string[] platforms) =>
+        Push(repository, tag, [("x", [1])], platforms);
+
+    /// <param name="files">programs that the images hold</param>
+    public string Push(string repository, string tag, (string Name, byte[] Content)[] files, params string[] platforms)
+    {
+        var tar = Tar(files);
+        var layer = Put($"{repository}/blobs/", "application/octet-stream", Compress(tar));
+        var images = platforms.Select(platform => Image(repository, platform, Digest(tar), layer)).ToArray();
+        var entries = images.Zip(platforms, (image, platform) =>
+            $$"""{"mediaType":"{{ImageType}}","digest":"{{image.Digest}}","size":{{image.Size}},"platform":{ {{Parts(platform)}} } }""");
+        var (digest, _) = images is [var only]
+            ? only
+            : Put($"{repository}/manifests/", ListType, Encoding.UTF8.GetBytes(
+                $$"""{"schemaVersion":2,"manifests":[{{string.Join(',', entries)}}]}"""));
+        _content[$"{repository}/manifests/{tag}"] = _content[$"{repository}/manifests/{digest}"];
+        return digest;
+    }
+
+    /// <summary>JSON members, each after a comma, for the configuration of the images that are pushed next.</summary>
+    public string MoreConfig { get; set; } = "";
+
+    public ValueTask DisposeAsync() => _app.DisposeAsync();
+
+    private (string Digest, int Size) Image(string repository, string platform, string files, (string Digest, int Size) layer)
+    {
+        var config = Put($"{repository}/blobs/", "application/octet-stream", Encoding.UTF8.GetBytes(
+            $$$"""{ {{{Parts(platform)}}},"config":{"Cmd":["/x"]{{{MoreConfig}}} },"rootfs":{"type":"layers","diff_ids":["{{{files}}}"]}}"""));
+        return Put($"{repository}/manifests/", ImageType, Encoding.UTF8.GetBytes($$"""
+            {"schemaVersion":2,"mediaType":"{{ImageType}}",
+             "config":{"mediaType":"application/vnd.docker.container.image.v1+json","size":{{config.Size}},"digest":"{{config.Digest}}"},
+             "layers":[{"mediaType":"application/vnd.docker.image.rootfs.diff.tar.gzip","size":{{layer.Size}},"digest":"{{layer.Digest}}"}]}
+            """));
+    }
+
+    private static string Parts(string platform) => string.Join(',', platform.Split('/')
+        .Zip(["os", "architecture", "variant"], (value, name) => $"\"{name}\":\"{value}\""));
+
+    private (string Digest, int Size) Put(string folder, string type, byte[] body)
+    {
+        var digest = Digest(body);
+        _content[folder + digest] = (type, body);
+        return (digest, body.Length);
+    }
+
+    private async Task AnswerAsync(HttpContext http)
+    {
+        var shown = http.Request.Headers.Authorization.ToString();
+        var path = http.Request.Path.Value!;
+        if (!HttpMethods.IsHead(http.Request.Method))
+            Asked.Enqueue($"{path} {shown.Split(' ')[0]}".TrimEnd());
+        if (Instead is not null)
+            await Instead(http);
+        else if (path == "/token")
+            await GiveTokenAsync(http, shown);
+        else if (MayRead(http, shown, path) && path != "/v2/")
+            await GiveAsync(http, path);
+    }
+
+    private static string Basic => "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{User}:{Password}"));
+
+    private static async Task GiveTokenAsync(HttpContext http, string shown)
+    {
+        http.Response.StatusCode = shown == Basic ? 200 : 401;
+        if (shown == Basic)
+            await http.Response.WriteAsync($$"""{"token":"{{TokenFor(http.Request.Query["scope"])}}"}""");
+    }
+
+    /// <summary>Else it is answered, with what is wanted.</summary>
+    private bool MayRead(HttpContext http, string shown, string path)
+    {
+        var repository = path.Length > 4 ? path[4..].Split("/manifests/")[0].Split("/blobs/")[0] : "";
+        var scope = repository.Length == 0 ? null : $"repository:{repository}:pull,push";
+        var (expected, challenge) = _door switch
+        {
+            RegistryDoor.Open => (shown, ""),
+            RegistryDoor.Basic => (Basic, "Basic realm=\"here\""),
+            _ => ($"Bearer {TokenFor(scope)}", $"Bearer realm=\"http://{Host}/token\",service=\"here, too\""
+                + (scope is null ? "" : $",scope=\"{scope}\"")),
+        };
+        http.Response.Headers["Docker-Distribution-Api-Version"] = "registry/2.0";
+        if (shown == expected)
+            return true;
+        http.Response.StatusCode = 401;
+        http.Response.Headers.WWWAuthenticate = challenge;
+        return false;
+    }
+
+    private async Task GiveAsync(HttpContext http, string path)
+    {
+        if (!_content.TryGetValue(path[4..], out var found))
+        {
+            http.Response.StatusCode = 404;
+            await http.Response.WriteAsync("""{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}""");
+            return;
+        }
+        http.Response.ContentType = found.Type;
+        http.Response.ContentLength = found.Body.Length;
+        http.Response.Headers["Docker-Content-Digest"] = Digest(found.Body);
+        if (!HttpMethods.IsHead(http.Request.Method))
+            await http.Response.Body.WriteAsync(found.Body);
+    }
+
+    private static byte[] Tar((string Name, byte[] Content)[] files)
+    {
+        using var bytes = new MemoryStream();
+        using (var tar = new TarWriter(bytes, leaveOpen: true))
+            foreach (var (name, content) in files)
+                tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, name)
+                {
+                    DataStream = new MemoryStream(content), ModificationTime = DateTimeOffset.UnixEpoch,
+                    Mode = UnixFileMode.UserRead | UnixFileMode.UserExecute,
+                });
+        return bytes.ToArray();
+    }
+
+    private static byte[] Compress(byte[] content)
+    {
+        using var bytes = new MemoryStream();
+        using (var gzip = new GZipStream(bytes, CompressionLevel.Fastest))
+            gzip.Write(content);
+        return bytes.ToArray();
+    }
+
+    private static string Digest(byte[] content) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(content));
+
+    private static string TokenFor(string? scope) => Digest(Encoding.UTF8.GetBytes($"token {scope}"))[7..];
+
+    private sealed class ThisHostOnly() : DelegatingHandler(RegistryClient.OpenNetwork(new InsecureRegistries()))
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            request.RequestUri!.IsLoopback
+                ? base.SendAsync(request, cancellationToken)
+                : throw new HttpRequestException($"a test asks {request.RequestUri.Host}");
+    }
+}

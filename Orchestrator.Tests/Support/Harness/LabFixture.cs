@@ -1,0 +1,252 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Security.Cryptography;
+
+namespace Orchestrator.Tests.Support.Harness;
+
+/// <summary>
+/// Hosts for a test, each with a network of its own, and a client on another network: <c>scripts/lab</c> with names that
+/// nobody else on this machine uses. With real Docker engines, which have the images <c>busybox:local</c> and
+/// <c>nginx:latest</c>, or without. Disposing it leaves no trace, also after a half-done start.
+/// </summary>
+/// <example><code>await using var lab = await Lab.UpAsync(3);</code></example>
+public sealed class Lab : IAsyncDisposable
+{
+    private const int Places = 200;
+
+    // The same for everybody on this machine, whatever their directory for temporary files is.
+    private const string Home = "/tmp/swarmnet-lab";
+
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
+
+    private static readonly string Script = Path.Combine(Programs.RepositoryRoot, "scripts", "lab");
+
+    private readonly FileStream _claim;
+    private readonly string _id;
+    private string? _dockerd;
+
+    private Lab(FileStream claim, int place)
+    {
+        _claim = claim;
+        _id = $"t{place}";
+        Directory = $"{Home}-{_id}";
+        Network = $"10.97.{place}";
+    }
+
+    /// <summary>Below it host I keeps everything in the directory I.</summary>
+    public string Directory { get; }
+
+    /// <summary>What the web server of the image <c>nginx:latest</c> has too.</summary>
+    public string Pages => Path.Combine(Directory, "www");
+
+    /// <summary>The path at which each host has a separate folder, for Compose projects with relative paths.</summary>
+    public string Project => Path.Combine(Directory, "project");
+
+    /// <summary>The <see cref="Project"/> folder of one host, as seen from outside the hosts.</summary>
+    public string ProjectOf(int host) => Path.Combine(Directory, Text(host), "project");
+
+    /// <summary>First three bytes of the hosts' addresses.</summary>
+    public string Network { get; }
+
+    /// <summary>Starts hosts 1 to <paramref name="hosts"/>. Ignores the test where labs cannot run.</summary>
+    /// <param name="dockerd">the engine's program; null is the lab's default, Engine 26</param>
+    public static async Task<Lab> UpAsync(int hosts, string? dockerd = null, CancellationToken ct = default)
+    {
+        if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/dockerd"))
+            Assert.Ignore("a lab needs root and /usr/sbin/dockerd");
+        return await MakeAsync(dockerd, ct, ["up", Text(hosts)], ["image"]);
+    }
+
+    /// <summary>Hosts 1 to <paramref name="hosts"/> without engines. Ignores the test where labs cannot run.</summary>
+    public static async Task<Lab> HostsAsync(int hosts, CancellationToken ct = default)
+    {
+        if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/nft"))
+            Assert.Ignore("hosts of a lab need root and /usr/sbin/nft");
+        return await MakeAsync(null, ct, ["hosts", Text(hosts)]);
+    }
+
+    private static async Task<Lab> MakeAsync(string? dockerd, CancellationToken ct, params string[][] steps)
+    {
+        var lab = Claim();
+        lab._dockerd = dockerd;
+        try
+        {
+            await lab.ScriptAsync(ct, "down"); // what a killed test run may have left in this place
+            foreach (var step in steps)
+                await lab.ScriptAsync(ct, step);
+            return lab;
+        }
+        catch
+        {
+            await lab.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Of the router between hosts and client; the hosts' resolvers forward to it.</summary>
+    public string RouterAddress => $"{Network}.254";
+
+    internal NetworkSpace Router => Space("router");
+
+    internal NetworkSpace Client => Space("client");
+
+    internal NetworkSpace Host(int host) => Space(Text(host));
+
+    /// <summary>Path of host I's engine socket.</summary>
+    public string Socket(int host) => Path.Combine(Directory, Text(host), "docker.sock");
+
+    /// <summary>Host I's IP address.</summary>
+    public string Address(int host) => $"{Network}.{host}";
+
+    public static string Address6(int host) => $"fd98::{Text(host)}";
+
+    /// <summary>
+    /// Starts a program as host I: its network and hostname, the process id is the program's. The caller ends it.
+    /// </summary>
+    public Process StartInHost(int host, string file, params string[] args) =>
+        Start(["run", Text(host), file, .. args]);
+
+    /// <summary>Starts a program as the client. It ends with the lab.</summary>
+    public Process StartInClient(params string[] command) => Start(["client", .. command]);
+
+    /// <summary>Starts a program of this machine where that process of a task is. The caller ends it.</summary>
+    public Process StartInTask(int pid, params string[] command) => Start(["task", Text(pid), .. command]);
+
+    /// <summary>What turns a program and its arguments into those of host I, with the same process id.</summary>
+    public ImmutableArray<string> RunIn(int host) =>
+    [
+        "/usr/bin/env", $"LAB={Directory}", $"LAB_ID={_id}", $"LAB_NET={Network}", Script, "run", Text(host),
+    ];
+
+    /// <summary>Unplugs host I from the network.</summary>
+    public Task Cut(int host) => ScriptAsync(default, "cut", Text(host));
+
+    public Task Heal(int host) => ScriptAsync(default, "heal", Text(host));
+
+    /// <summary>Host I gets nothing more of what host J sends; the other direction stays.</summary>
+    public Task Deafen(int host, int other) => ScriptAsync(default, "deafen", Text(host), Text(other));
+
+    /// <summary>Host I hears everybody again.</summary>
+    public Task Hear(int host) => ScriptAsync(default, "hear", Text(host));
+
+    /// <summary>kill -9; its containers are dead for the engine that starts next.</summary>
+    public Task CrashEngine(int host) => ScriptAsync(default, "crash", Text(host));
+
+    /// <summary>In good order.</summary>
+    public Task StopEngine(int host) => ScriptAsync(default, "stop", Text(host));
+
+    /// <summary>Completes when the engine answers.</summary>
+    public Task StartEngine(int host, params string[] args) => ScriptAsync(default, ["start", Text(host), .. args]);
+
+    /// <summary>Every process of host I ends without a word, its network is gone; completes when its engine answers.</summary>
+    public Task Reboot(int host) => ScriptAsync(default, "reboot", Text(host));
+
+    /// <summary>The engine stops answering but stays: SIGSTOP.</summary>
+    public Task HangEngine(int host) => ScriptAsync(default, "hang", Text(host));
+
+    public Task ResumeEngine(int host) => ScriptAsync(default, "resume", Text(host));
+
+    /// <summary>Process id of host I's engine.</summary>
+    public int EnginePid(int host) => int.Parse(
+        File.ReadAllText(Path.Combine(Directory, Text(host), "pid")), CultureInfo.InvariantCulture);
+
+    /// <summary>The docker CLI against host I's engine; returns its output.</summary>
+    public Task<string> DockerAsync(int host, params string[] args) =>
+        ScriptAsync(default, ["docker", Text(host), .. args]);
+
+    /// <summary>Runs a program of this machine as host I, to its end.</summary>
+    internal Task<ProgramResult> RunAsync(int host, params string[] command) => RunAsync(["run", Text(host), .. command]);
+
+    /// <summary>Runs a program of this machine as the client, to its end.</summary>
+    internal Task<ProgramResult> ClientAsync(params string[] command) => RunAsync(["client", .. command]);
+
+    /// <summary>Runs a program of this machine where that process of a task is: its network, its names.</summary>
+    internal Task<ProgramResult> InTaskAsync(int pid, params string[] command) => RunAsync(["task", Text(pid), .. command]);
+
+    public Task DownAsync() => ScriptAsync(default, "down");
+
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            await DownAsync();
+        }
+        finally
+        {
+            await _claim.DisposeAsync();
+        }
+    }
+
+    /// <summary>A free place: an open file without sharing is a lock that dies with this process.</summary>
+    private static Lab Claim()
+    {
+        var first = RandomNumberGenerator.GetInt32(Places);
+        for (var i = 0; i < Places; i++)
+        {
+            var place = (first + i) % Places;
+            var path = $"{Home}-t{place}.lock";
+            try
+            {
+                var claim = new FileStream(path, new FileStreamOptions
+                {
+                    Mode = FileMode.OpenOrCreate,
+                    Access = FileAccess.ReadWrite,
+                    Share = FileShare.None,
+                    Options = FileOptions.DeleteOnClose,
+                });
+                return new Lab(claim, place);
+            }
+            catch (IOException)
+            {
+                continue; // another lab is there
+            }
+        }
+        throw new InvalidOperationException($"all {Places} places for labs are taken: see /tmp/swarmnet-lab-*.lock");
+    }
+
+    private async Task<string> ScriptAsync(CancellationToken ct, params string[] args)
+    {
+        using var process = Start(args);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        timeout.CancelAfter(StepTimeout);
+        var output = process.StandardOutput.ReadToEndAsync(timeout.Token);
+        var errors = process.StandardError.ReadToEndAsync(timeout.Token);
+        try
+        {
+            await process.WaitForExitAsync(timeout.Token);
+            if (process.ExitCode != 0)
+                throw new InvalidOperationException(
+                    $"lab {string.Join(' ', args)} failed: {await errors}{await output}");
+            return await output;
+        }
+        catch (OperationCanceledException)
+        {
+            process.Kill(entireProcessTree: true);
+            throw new TimeoutException($"lab {string.Join(' ', args)} did not end within {StepTimeout}");
+        }
+    }
+
+    private Process Start(string[] args)
+    {
+        var start = Call(args);
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        return Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start");
+    }
+
+    private Task<ProgramResult> RunAsync(string[] args) => Programs.RunAsync(Call(args));
+
+    private ProcessStartInfo Call(string[] args)
+    {
+        var start = new ProcessStartInfo(Script, args);
+        start.Environment["LAB"] = Directory;
+        start.Environment["LAB_ID"] = _id;
+        start.Environment["LAB_NET"] = Network;
+        if (_dockerd is not null)
+            start.Environment["DOCKERD"] = _dockerd;
+        return start;
+    }
+
+    private NetworkSpace Space(string name) => new($"/run/netns/{_id}-{name}");
+
+    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+}

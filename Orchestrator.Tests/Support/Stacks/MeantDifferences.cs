@@ -1,0 +1,68 @@
+namespace Orchestrator.Tests.Support.Stacks;
+
+/// <summary>Where stacks of people's own files are meant to be others than docker makes of them, and why.</summary>
+internal static class MeantDifferences
+{
+    private const string Env = "ContainerSpec > Env[";
+    private const string Mounts = "ContainerSpec > Mounts: ";
+    private const string SecurityContext = "the security context is applied, where Docker ignores it";
+    private const string DotEnv = "the .env beside the file is read";
+
+    private static readonly MeantDifference[] All =
+    [
+        new("*", "Labels > swarmnet.depends-on", "tasks wait as depends_on says"),
+        new("environment-forms", Env, "NAME= is an empty value, whatever the caller has"),
+        new("etcd-env-file", "Replicas", DotEnv),
+        new("pihole-dotenv", Env, DotEnv),
+        new("every-key", Mounts, "the service's tmpfs is there"),
+        new("every-key", "> Ports", "a port on 127.0.0.1 is published on that address only"),
+        new("every-key", "Labels > swarmnet.devices", SecurityContext),
+        new("every-key", "Labels > swarmnet.pid", SecurityContext),
+        new("every-key", "Labels > swarmnet.privileged", SecurityContext),
+        new("every-key", "> Privileges", SecurityContext),
+        new("nfs-volume", "> Privileges", SecurityContext),
+        new("warnings", "Labels > swarmnet.pid", SecurityContext),
+        new("mattermost-env", Mounts, "the service's tmpfs is there"),
+        new("gitlab", Mounts, "shm_size is the size of /dev/shm"),
+        new("merge-networks", "Aliases", "lists are joined, as the specification says"),
+        new("network-mode-host", "network", "network_mode: host is what it says"),
+        new("network-mode-host", "Networks", "network_mode: host is what it says"),
+        new("open-webui", "GenericResources", "none of a resource is no reservation"),
+        new("voting-upgrade", "networks > voting-upgrade_default", "the version before left it, and nobody is on it"),
+    ];
+
+    /// <summary>Docker refuses them, and why they can be deployed here.</summary>
+    private static readonly Dictionary<string, string> ToDeploy = new()
+    {
+        ["config-changed"] = "only the cluster knows that the config has another content",
+        ["elk-bridge"] = "in place of the driver bridge comes one that joins all nodes",
+        ["forbidden"] = "extends works, and volume_driver is warned about",
+        ["version-2"] = "the specification has no versions",
+        ["versions-differ"] = "the specification has no versions",
+    };
+
+    /// <summary>Docker deploys them, and why they are refused here.</summary>
+    private static readonly Dictionary<string, string> ToRefuse = new()
+    {
+        ["named-resources"] = "a volume without a path in the container can hold nothing",
+    };
+
+    /// <summary>Whether a stack cannot be deployed here.</summary>
+    public static bool IsRefused(string name, bool byDocker) =>
+        ToRefuse.ContainsKey(name) || (byDocker && !ToDeploy.ContainsKey(name));
+
+    /// <param name="found">a line that says where in the stack, and what it is and should be</param>
+    public static bool Has(string name, string found) =>
+        All.Any(difference => (difference.Case == name || difference.Case == "*") && difference.IsIn(found));
+
+    /// <returns>those of the stack that none of the lines is about</returns>
+    public static IEnumerable<string> Without(string name, string[] found) =>
+        All.Where(difference => difference.Case == name && !found.Any(difference.IsIn)).Select(difference => difference.At);
+
+    /// <param name="Case">its folder; <c>*</c> = all</param>
+    /// <param name="At">part of the line that tells the difference</param>
+    private sealed record MeantDifference(string Case, string At, string Reason)
+    {
+        public bool IsIn(string found) => found.Contains(At, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,25 @@
+using Orchestrator.Tests.Support.Harness;
+
+namespace Orchestrator.Tests.Support.Upgrades;
+
+/// <summary>The binary of a released version, as <c>scripts/testing/build-releases.sh</c> builds it.</summary>
+internal static class ReleasedVersion
+{
+    /// <summary>The first release: it has no networks, and reads format 4 of the log.</summary>
+    public const string First = "34b414c";
+
+    /// <summary>The second release: it has networks, secrets and jobs, and reads format 9.</summary>
+    public const string Second = "e38a8a5";
+
+    /// <summary>Version 0.3: it has namespaces, domains, pods and volume backups, and reads format 16.</summary>
+    public const string Third = "869349d";
+
+    /// <summary>Ignores the test where the binary cannot be had.</summary>
+    public static string Require(string commit)
+    {
+        var program = Path.Combine(Programs.RepositoryRoot, "artifacts", "released", commit, "swarmnet");
+        if (!File.Exists(program))
+            Assert.Ignore($"needs {program}: scripts/testing/build-releases.sh builds it from the git history");
+        return program;
+    }
+}

@@ -1,0 +1,24 @@
+using Orchestrator.Contracts;
+
+namespace Orchestrator.Tests.Unit.Api.OpenApi;
+
+internal static class DomainRoutes
+{
+    public static RouteRow[] Rows =>
+    [
+        new("GET /swarmnet/v1/routes", "listRoutes", "List the namespace's domains and redirects")
+        {
+            Parameters = [new("service", "Only the routes of the service with this name, ID or ID prefix.")],
+            Response = RouteBody.Of(RouteJson.Wire.IReadOnlyListRouteDto),
+            Errors = [404],
+        },
+        new("GET /swarmnet/v1/gateway", "inspectGateway", "Show the gateway's settings")
+        {
+            Response = RouteBody.Of(RouteJson.Wire.GatewaySettingsDto),
+        },
+        new("POST /swarmnet/v1/gateway/update", "updateGateway", "Change the gateway's settings")
+        {
+            Request = RouteBody.Of(RouteJson.Wire.GatewaySettingsDto), Errors = [400, 500],
+        },
+    ];
+}

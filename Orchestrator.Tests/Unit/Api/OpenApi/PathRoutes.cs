@@ -1,0 +1,37 @@
+using Orchestrator.Contracts;
+
+namespace Orchestrator.Tests.Unit.Api.OpenApi;
+
+internal static class PathRoutes
+{
+    private static RouteBody Paths => RouteBody.Of(PathJson.Wire.BoundPathsDto);
+
+    public static RouteRow[] Rows =>
+    [
+        new("GET /swarmnet/v1/paths", "listPaths", "List the host paths that are bound to nodes") { Response = Paths },
+        new("POST /swarmnet/v1/paths/bind", "bindPaths", "Bind the project paths of a stack to nodes")
+        {
+            Description = "Send it before the services. A service that is bound already keeps its node.",
+            Request = RouteBody.Of(PathJson.Wire.PathBindRequestDto),
+            Response = Paths,
+            Errors = [400],
+        },
+        new("POST /swarmnet/v1/paths/reset", "resetPath", "Bind a host path to another node")
+        {
+            Parameters =
+            [
+                new("path", "Absolute source of a bind mount, or a folder above it. Required."),
+                new("node", "Name or ID of the node. Without it, the path of a removed service is unbound."),
+            ],
+            Response = Paths,
+            Errors = [400, 404, 409],
+        },
+        new("GET /swarmnet/v1/nodes/{id}/paths", "listNodePaths", "List a node's bound paths in all namespaces")
+        {
+            Description = "The warnings describe the effect of draining or removing the node.",
+            Parameters = [new("id", "Name or ID of the node.")],
+            Response = Paths,
+            Errors = [404],
+        },
+    ];
+}

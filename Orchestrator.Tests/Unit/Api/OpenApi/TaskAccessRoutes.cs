@@ -1,0 +1,28 @@
+using Orchestrator.Contracts;
+
+namespace Orchestrator.Tests.Unit.Api.OpenApi;
+
+internal static class TaskAccessRoutes
+{
+    public static RouteRow[] Rows =>
+    [
+        Row("exec", "execInTask", "Run a command in a task"),
+        Row("download", "downloadFromTask", "Read files of a task as a tar archive"),
+        Row("upload", "uploadToTask", "Extract a tar archive in a task"),
+        Row("port-forward", "connectToTask", "Connect to a TCP port on a task's localhost"),
+    ];
+
+    private static RouteRow Row(string operation, string id, string summary) =>
+        new($"GET /swarmnet/v1/tasks/{{id}}/{operation}", id, summary)
+        {
+            Description = $"Upgrades to a WebSocket with the subprotocol `{TaskAccessJson.Protocol}`, which exec.md describes. "
+                + "A request without an upgrade only returns the task that would be used.",
+            Parameters =
+            [
+                new("id", "A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the name, ID or ID prefix of a task."),
+                new("container", "An init container or sidecar. Default: the main container."),
+            ],
+            Response = RouteBody.Of(TaskAccessJson.Wire.TaskTargetDto),
+            Errors = [400, 404, 409],
+        };
+}

@@ -1,0 +1,27 @@
+using Orchestrator.Contracts;
+
+namespace Orchestrator.Tests.Unit.Api.OpenApi;
+
+internal static class TrafficRoutes
+{
+    public static RouteRow[] Rows { get; } =
+    [
+        new("GET /swarmnet/v1/traffic", "getTraffic", "Get the request rates and latencies by service and caller")
+        {
+            Response = RouteBody.Of(TrafficJson.Wire.TrafficDto),
+        },
+        new("GET /swarmnet/v1/access-log", "streamAccessLog", "Stream the access log of all nodes, one request per line")
+        {
+            Parameters =
+            [
+                new("service", "Name, ID or ID prefix of a service. Default: all services of the namespace."),
+                new("since", "Unix time in seconds."),
+                new("status", "Status codes or classes, separated by commas, such as `404,5xx`."),
+                new("tail", "Number of past requests, up to 10000, or `all` (default)."),
+                new("follow", "Keep streaming new requests.", "boolean"),
+            ],
+            Response = new("application/x-ndjson", TrafficJson.Wire.AccessLogLineDto),
+            Errors = [400, 404],
+        },
+    ];
+}

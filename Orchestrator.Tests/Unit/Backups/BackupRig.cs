@@ -1,0 +1,168 @@
+using Orchestrator.Control;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Tests.Unit.Volumes;
+
+namespace Orchestrator.Tests.Unit.Backups;
+
+/// <summary>The backup planners on a <see cref="VolumeCluster"/>, with volumes and repositories in memory.</summary>
+internal sealed class BackupRig
+{
+    /// <summary>The content of a volume whose files were deleted.</summary>
+    public const string NoFiles = "nothing";
+
+    private readonly Dictionary<string, string> _data = [];
+    private int _saved;
+
+    /// <summary>Service db runs on node a, and mounts the volumes.</summary>
+    public BackupRig(params string[] volumes)
+    {
+        SetAbilities(AgentAbilities.DataSafety);
+        Db = Cluster.CreateOnA("db", VolumeCluster.Named(volumes[0]),
+            spec => VolumeCluster.Mounting(spec, [.. volumes.Select(VolumeCluster.Named)]));
+    }
+
+    public VolumeCluster Cluster { get; } = new(Formats.DataSafety);
+
+    public ServiceId Db { get; }
+
+    public StateSnapshot State => Cluster.State;
+
+    public List<StoredSnapshot> Snapshots { get; } = [];
+
+    public Func<ResticStreamRequest, bool> Fails { get; set; } = _ => false;
+
+    /// <summary>Called after every transaction of a run.</summary>
+    public Action Observe { get; set; } = () => { };
+
+    public BackupRun[] Runs => [.. State.All(StoredKinds.BackupRuns).Values];
+
+    public Volume[] Active => [.. State.Volumes.Values.Where(copy => copy.IsActive)];
+
+    /// <summary>The content of the active copies, in the order of their names.</summary>
+    public string Data => string.Join(' ', Active.Select(copy => _data.GetValueOrDefault(copy.Id, "empty")));
+
+    private DateTimeOffset Now => Cluster.Plane.Now;
+
+    public string Saved(string volume) => string.Join(' ', Snapshots.Where(one => one.Host == $"default/{volume}").Select(one => one.Data));
+
+    public void SetAbilities(AgentAbilities more)
+    {
+        foreach (var name in State.Nodes.Keys)
+            Cluster.Plane.ChangeNode(name, node => node with
+            {
+                Description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.VolumeTransfers | more },
+            });
+    }
+
+    public void Write(string data) => Array.ForEach(Active, copy => _data[copy.Id] = data);
+
+    public void DeleteFiles(string volume) => _data[Active.Single(copy => copy.Name == volume).Id] = NoFiles;
+
+    public void SetPolicy(string volume, int keepLast = 0, string location = "/backups", BackupConsistency consistency = default) =>
+        Cluster.Plane.Apply(Change.Create(new BackupPolicy
+        {
+            Volume = volume,
+            Settings = new()
+            {
+                Repository = new() { Location = location, PasswordSecret = "restic" }, MaxDowntime = TimeSpan.FromMinutes(30),
+                Retention = new() { Last = keepLast }, Consistency = consistency,
+                Command = consistency == BackupConsistency.Command ? ["dump"] : [],
+            },
+        }));
+
+    public void Reset(string volume)
+    {
+        Cluster.Scale(Db, 0);
+        Cluster.Plane.Apply(Change.Update(Active.Single(copy => copy.Name == volume) with { IsStale = true, Slots = [] }));
+        Cluster.Scale(Db, 1);
+    }
+
+    public void ForgetRuns() => Cluster.Plane.Apply([.. Runs.Select(Change.Delete)]);
+
+    public void Retag(Func<string, string?> change)
+    {
+        foreach (var (at, one) in Snapshots.Index().ToArray())
+            Snapshots[at] = one with { Snapshot = one.Snapshot with { Tags = [.. one.Snapshot.Tags.Select(change).OfType<string>()] } };
+    }
+
+    public BackupRun BackUp(string volume, bool accepts = false) => Finish(Queue(volume, run => run with { IsManual = true, AcceptsData = accepts }));
+
+    public BackupRun Restore(string volume, Func<BackupRun, BackupRun>? change = null) => Finish(Queue(volume, run =>
+        (change ?? (same => same))(run with { Source = volume, NodeId = new RestoreTargets(State, "", volume).Default()!.Id })));
+
+    public string Queue(string volume, Func<BackupRun, BackupRun> change)
+    {
+        var run = change(BackupScheduler.NewRun(new BackupCatalog(State).PolicyOf("", volume)!, volume, Cluster.Plane.Ids.Next(), Now));
+        Cluster.Plane.Apply(Change.Create(run));
+        return run.Id;
+    }
+
+    /// <summary>Advances all runs until none can.</summary>
+    public BackupRun Finish(string id)
+    {
+        for (var steps = 0; Next() is { IsEmpty: false } changes; steps++)
+        {
+            Assert.That(steps, Is.LessThan(100));
+            Assert.That(Cluster.Plane.Propose(new Transaction { Changes = changes, At = Now }).Refusal, Is.Null);
+            Observe();
+            SuspendAndResume();
+            Cluster.Run(rounds: 5);
+        }
+        return State.All(StoredKinds.BackupRuns)[id];
+    }
+
+    private void SuspendAndResume()
+    {
+        var controller = new SuspensionController();
+        foreach (var node in State.Nodes.Keys)
+            foreach (var part in controller.Decide(new ReconcileContext(State, Now, Cluster.Plane.Ids), node).Parts)
+                Cluster.Plane.Apply([.. part.Changes]);
+        foreach (var task in State.Tasks.Values.Where(task => task.Status.State == TaskState.Running))
+        {
+            var reported = task.Suspension is { } wanted ? new SuspensionStatus { Number = wanted.Number, Phase = SuspensionPhase.Stopped } : null;
+            if (reported != task.Status.Suspension)
+                Cluster.Plane.Apply(Change.Update(task with { Status = task.Status with { Suspension = reported } }));
+        }
+    }
+
+    private ImmutableArray<Change> Next()
+    {
+        var changes = BackupPlanner.Decide(State, Now, _ => false);
+        if (!changes.IsEmpty || Array.Find(Runs, BackupPlanner.HasStep) is not { } run)
+            return changes;
+        var plan = new StepPlan(State, run);
+        foreach (var call in plan.Calls())
+            call.Result = Fails(call.Request) ? new() { Error = "disk full" } : Execute(plan, call.Repository.Location, call.Request);
+        return new RunTransitions(State, run, Now).After(plan.Result, plan.Listings);
+    }
+
+    private ResticResult Execute(StepPlan plan, string location, ResticStreamRequest request)
+    {
+        var own = Snapshots.FindAll(one => one.Location == location && one.Host == request.Host);
+        switch (request.Operation)
+        {
+            case ResticOperation.List or ResticOperation.Prepare:
+                return new() { Snapshots = [.. own.Select(one => one.Snapshot).Where(one => one.Id.StartsWith(request.Snapshot, StringComparison.Ordinal))] };
+            case ResticOperation.BackUpStopped or ResticOperation.BackUpLive or ResticOperation.BackUpStream:
+                var snapshot = new ResticSnapshot { Id = $"{++_saved:x8}".PadRight(64, 'f'), Time = Now, Tags = request.Tags };
+                if (_data.GetValueOrDefault(plan.Copy.Id) == NoFiles)
+                    snapshot = snapshot with { Tags = snapshot.Tags.Add("empty") };
+                Snapshots.Add(new(location, request.Host, snapshot, _data.GetValueOrDefault(plan.Copy.Id, "empty")));
+                return new() { Snapshot = snapshot.Id[..8] };
+            case ResticOperation.RestoreFiles or ResticOperation.RestoreStream:
+                Cluster.AddToEngine(plan.Copy.NodeId.Value, plan.Copy.EngineName, plan.Copy.Id);
+                _data[plan.Copy.Id] = own.Single(one => one.Snapshot.Id == request.Snapshot).Data;
+                return new();
+            case ResticOperation.Prune:
+                var expired = request.Retention.KeepsAll ? own.Where(one => request.Forget.Contains(one.Snapshot.Id)) : own.SkipLast(request.Retention.Last);
+                Snapshots.RemoveAll(expired.Contains);
+                return new();
+            default:
+                return new();
+        }
+    }
+
+    internal sealed record StoredSnapshot(string Location, string Host, ResticSnapshot Snapshot, string Data);
+}

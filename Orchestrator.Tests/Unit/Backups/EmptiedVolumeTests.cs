@@ -1,0 +1,63 @@
+namespace Orchestrator.Tests.Unit.Backups;
+
+/// <summary>All files of a volume are deleted, which does not change its lineage.</summary>
+internal sealed class EmptiedVolumeTests
+{
+    [Test]
+    public void The_last_snapshot_with_files_is_kept_and_restored([Values(0, 1)] int keepLast)
+    {
+        var rig = Saved(keepLast, "data");
+        rig.DeleteFiles("data");
+        rig.BackUp("data");
+        rig.ForgetRuns();
+        Assert.That(rig.BackUp("data").Warning, Does.Contain("has no files").And.Contain("--accept data"));
+        Assert.That(rig.Restore("data").Warning, Does.Contain("was emptied"));
+        Assert.That(rig.Data, Is.EqualTo("orders"));
+    }
+
+    [Test]
+    public void New_files_or_an_acceptance_release_the_earlier_snapshot([Values] bool accepts)
+    {
+        var rig = Saved(keepLast: 1, "data");
+        rig.DeleteFiles("data");
+        rig.BackUp("data", accepts);
+        if (!accepts)
+            rig.Write("more");
+        Assert.That(rig.BackUp("data").Warning, Is.Empty);
+        Assert.That(rig.Saved("data"), Does.Not.Contain("orders"));
+    }
+
+    [Test]
+    public void A_volume_that_never_had_files_does_not_affect_its_set()
+    {
+        var rig = new BackupRig("data", "spool");
+        rig.SetPolicy("data");
+        rig.SetPolicy("spool");
+        rig.Write("orders");
+        rig.DeleteFiles("spool");
+        Assert.That((rig.BackUp("data").Warning, rig.Restore("data").Error), Is.EqualTo(("", "")));
+    }
+
+    [Test]
+    public void The_user_chooses_when_only_a_part_of_a_set_was_emptied([Values("data", "spool")] string volume)
+    {
+        var rig = Saved(keepLast: 1, "data", "spool");
+        rig.Write("more");
+        rig.DeleteFiles("spool");
+        var newest = rig.BackUp(volume).Snapshot;
+        Assert.That(rig.Saved("spool"), Is.EqualTo("orders nothing"));
+        Assert.That(rig.Restore(volume).Error, Does.Contain($"--snapshot {newest}"));
+        Assert.That(rig.Restore(volume, run => run with { Snapshot = newest }).Error, Is.Empty);
+        Assert.That(rig.Data, Is.EqualTo("more nothing"));
+    }
+
+    private static BackupRig Saved(int keepLast, params string[] volumes)
+    {
+        var rig = new BackupRig(volumes);
+        foreach (var volume in volumes)
+            rig.SetPolicy(volume, keepLast);
+        rig.Write("orders");
+        rig.BackUp(volumes[0]);
+        return rig;
+    }
+}

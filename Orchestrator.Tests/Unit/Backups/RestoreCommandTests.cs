@@ -1,0 +1,77 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Builders;
+using Orchestrator.Tests.Unit.Volumes;
+
+namespace Orchestrator.Tests.Unit.Backups;
+
+/// <summary>Service db runs on node b with a host port, and has the volumes data and wal.</summary>
+internal sealed class RestoreCommandTests
+{
+    private const string Create = "service create -d --no-resolve-image -p mode=host,published=5432,target=5432";
+
+    private CommandCluster _shop = null!;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _shop = await CommandCluster.StartAsync();
+        _shop.Cluster.Set(Availability.Pause, "a", "c");
+        await _shop.SucceedAsync($"{Create} --name db --mount src=data,dst=/d --mount src=wal,dst=/w app");
+        _shop.Cluster.Set(Availability.Active, "a", "c");
+        var settings = new BackupSettings { Repository = new() { Location = "/backups", PasswordSecret = "restic" } };
+        _shop.Cluster.Plane.Apply(Change.Create(new BackupPolicy { Volume = "data", Settings = settings }));
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await _shop.DisposeAsync();
+
+    [TestCase(NodeState.Down, 2, "", true)]
+    [TestCase(NodeState.Down, 1, "", false)]
+    [TestCase(NodeState.Ready, 2, "--node c", true)]
+    [TestCase(NodeState.Ready, 2, "", false)]
+    public async Task A_restore_warns_if_the_task_cannot_run_on_its_node(
+        NodeState source, int takenPorts, string flags, bool warns)
+    {
+        await _shop.SucceedAsync($"{Create} --name other --replicas {takenPorts} app");
+        _shop.Cluster.Set(source, "b");
+        Assert.That(await _shop.SucceedAsync($"volume restore -d {flags} data"),
+            warns ? Does.Match("will wait.*cannot take task db.1.*5432") : Does.Not.Contain("will wait"));
+    }
+
+    [Test]
+    public async Task A_stale_copy_that_an_older_node_would_still_mount_gets_a_warning(
+        [Values("restore -d data", "move -d data c")] string command, [Values] bool isOld)
+    {
+        if (isOld)
+            _shop.Cluster.Plane.ChangeNode("b", node => node with
+            {
+                Description =
+                    node.Description with { Abilities = node.Description.Abilities & ~AgentAbilities.DataSafety },
+            });
+        Assert.That(await _shop.SucceedAsync($"volume {command}"),
+            isOld ? Does.Match("node b .*docker run -v data") : Does.Not.Contain("docker run"));
+    }
+
+    [TestCase("data", "data, wal")]
+    [TestCase("--from data wal", "wal")]
+    public async Task The_audit_entry_names_every_volume_that_the_restore_may_replace(string arguments, string target)
+    {
+        using var audit = new TemporaryAuditLog(_shop.Host);
+        await _shop.SucceedAsync($"volume restore -d {arguments}");
+        Assert.That((await audit.Log.SearchAsync(new(), default)).Single().Target, Is.EqualTo(target));
+    }
+
+    [Test]
+    public async Task Accepting_data_is_refused_by_a_manager_that_does_not_support_it()
+    {
+        await _shop.SucceedAsync("volume backup -d --accept data");
+        Assert.That(_shop.Cluster.State.All(StoredKinds.BackupRuns).Values.Single().AcceptsData);
+
+        await using var old = await FakeDaemon.StartAsync();
+        old.On("POST /swarmnet/v1/volume-backups/data/runs", "{}");
+        var outcome = await CliRun.RunAsync(old, "volume", "backup", "-d", "--accept", "data");
+        Assert.That(outcome.ExitCode, Is.EqualTo(1));
+        Assert.That(outcome.Error, Does.Contain("--accept requires"));
+    }
+}

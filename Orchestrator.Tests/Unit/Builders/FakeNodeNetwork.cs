@@ -1,0 +1,101 @@
+using System.Collections.Concurrent;
+using Orchestrator.NodeAgent.Networks;
+
+namespace Orchestrator.Tests.Unit.Builders;
+
+/// <summary>A node's networks in memory: notes what it is told, and does what the test says.</summary>
+internal sealed class FakeNodeNetwork : INodeNetwork
+{
+    private readonly Lock _lock = new();
+    private NodeNetworking _description = new();
+    private ulong _inForce;
+    private ulong _taken;
+
+    public NodeNetworking Description
+    {
+        get => Volatile.Read(ref _description);
+        set
+        {
+            Volatile.Write(ref _description, value);
+            Changed();
+        }
+    }
+
+    public ulong InForce
+    {
+        get
+        {
+            lock (_lock)
+                return _inForce;
+        }
+    }
+
+    public Action Changed { get; set; } = static () => { };
+
+    public ImmutableArray<ServiceId> TakeDemand() => [];
+
+    /// <summary>What it takes is in force at once; else when the test calls <see cref="Enforce"/>.</summary>
+    public bool IsQuick { get; set; } = true;
+
+    /// <summary>Runs before a task's networks are made ready; may throw or wait.</summary>
+    public Func<TaskNetworks, CancellationToken, Task> BeforePrepare { get; set; } = static (_, _) => Task.CompletedTask;
+
+    public ConcurrentQueue<NetworkSet> Taken { get; } = new();
+
+    public ConcurrentQueue<TaskId> Prepared { get; } = new();
+
+    public ConcurrentQueue<TaskId> Released { get; } = new();
+
+    /// <summary>The newest word.</summary>
+    public ImmutableArray<PublishedTask> Published { get; private set; } = [];
+
+    public void Take(NetworkSet set)
+    {
+        lock (_lock)
+        {
+            _taken = set.ResultsIn;
+            if (set.Complete)
+                _inForce = 0;
+        }
+        Taken.Enqueue(set);
+        if (IsQuick)
+            Enforce();
+    }
+
+    /// <summary>All that was taken is in force.</summary>
+    public void Enforce()
+    {
+        lock (_lock)
+            _inForce = _taken;
+        Changed();
+    }
+
+    public void Publish(ImmutableArray<PublishedTask> tasks) => Published = tasks;
+
+    public Task RunAsync(CancellationToken ct) => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, ct);
+
+    public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
+    {
+        await BeforePrepare(task, ct);
+        Prepared.Enqueue(task.Task);
+        return new PreparedNetworks(
+            [.. task.Networks.Select(joined => joined.Address.Length > 0 ? $"addr@{joined.Address}" : "")],
+            $"/resolv/{task.Task}");
+    }
+
+    public Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct) =>
+        Task.CompletedTask;
+
+    public Task ReleaseAsync(TaskId task, CancellationToken ct)
+    {
+        Released.Enqueue(task);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Ends of networks that the engine's containers have.</summary>
+    public ImmutableArray<string> Endpoints { get; set; } = [];
+
+    public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => Task.FromResult(Endpoints);
+
+    public Task RemoveAsync(CancellationToken ct) => Task.CompletedTask;
+}

@@ -1,0 +1,54 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Clustering;
+using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
+
+namespace Orchestrator.Tests.Unit.Clustering;
+
+/// <summary>When the cluster's level rises, and how far.</summary>
+public sealed class LevelDecisionTests
+{
+    /// <param name="others">of each other manager the format that it reads; 0: not connected here; - before it: this one's
+    /// messages do not reach it</param>
+    [TestCase(5, "", 4, 5, Description = "a manager alone")]
+    [TestCase(5, "5 5", 4, 5)]
+    [TestCase(5, "5 4", 4, null)]
+    [TestCase(5, "5 0", 4, null)]
+    [TestCase(5, "5 -5", 4, null)]
+    [TestCase(5, "5 5", 5, null)]
+    [TestCase(4, "5 5", 4, null, Description = "the leader itself is the older one")]
+    [TestCase(7, "6 9", 4, 6, Description = "as far as all know")]
+    [TestCase(7, "6 9", 6, null)]
+    public void The_level_is_what_every_manager_reads(int own, string others, int level, int? expected) =>
+        Assert.That(LevelDecision.Next(Status(own, others), State(level, "n1")), Is.EqualTo(expected));
+
+    [Test]
+    public void A_cluster_that_is_only_being_made_stays_as_it_is() =>
+        Assert.That(LevelDecision.Next(Status(5, ""), State(4, "a former manager")), Is.Null);
+
+    [Test]
+    public void One_that_the_leader_has_not_looked_at_yet_is_unknown() =>
+        Assert.That(LevelDecision.Next(Status(5, "5") with { Peers = [] }, State(4, "n1")), Is.Null);
+
+    private static MemberStatus Status(int own, string others)
+    {
+        var peers = others.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select((format, at) => new PeerStatus(
+            new Member(new MemberId((ulong)at + 2), $"n{at + 2}", "", Votes: at == 0), 0, format[0] != '-', "")
+        {
+            Format = int.Parse(format.TrimStart('-'), null),
+        }).ToArray();
+        var self = new Member(new MemberId(1), "n1", "", Votes: true);
+        return new MemberStatus
+        {
+            Self = self.Id, Format = own, Peers = [.. peers],
+            Membership = new Membership { Incarnation = 1, Members = [self, .. peers.Select(peer => peer.Member)] },
+        };
+    }
+
+    private static StateSnapshot State(int level, string node)
+    {
+        var store = new StateStore();
+        store.Apply(1, new Transaction { Format = level, Changes = [Change.Create(new Node { Id = new NodeId(node) })] });
+        return store.Current;
+    }
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Tests.Unit.Rules;
+
+namespace Orchestrator.Tests.Unit.DaemonHost;
+
+public sealed class UnitFileTests
+{
+    /// <summary>What systemd puts on a service's process and the kernel passes on to all that it starts.</summary>
+    private static readonly string[] Inherited =
+    [
+        "AppArmorProfile", "CapabilityBoundingSet", "IPAddressDeny", "KeyringMode", "LockPersonality",
+        "MemoryDenyWriteExecute", "NoNewPrivileges", "PrivateDevices", "PrivateMounts", "PrivateNetwork", "PrivateTmp",
+        "PrivateUsers", "ProcSubset", "ProtectClock", "ProtectControlGroups", "ProtectHome", "ProtectHostname",
+        "ProtectKernelLogs", "ProtectKernelModules", "ProtectKernelTunables", "ProtectProc", "ProtectSystem",
+        "ReadOnlyPaths", "ReadWritePaths", "InaccessiblePaths", "RestrictAddressFamilies", "RestrictFileSystems",
+        "RestrictNamespaces", "RestrictRealtime", "RestrictSUIDSGID", "SecureBits", "SystemCallArchitectures",
+        "SystemCallFilter", "User", "DynamicUser",
+    ];
+
+    [Test]
+    public void The_daemons_unit_binds_no_task_that_runs_as_a_process()
+    {
+        var settings = File.ReadLines(Path.Combine(SourceTree.RootDirectory, "scripts/systemd/swarmnet.service"))
+            .Where(line => line.Contains('=') && !line.StartsWith('#'))
+            .Select(line => line.Split('=')[0]).ToArray();
+        Assert.That(settings, Does.Contain("ExecStart"));
+        Assert.That(settings.Intersect(Inherited), Is.Empty);
+    }
+}

@@ -1,0 +1,31 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Tests.Unit.Events;
+
+public sealed class EventPatternTests
+{
+    [TestCase("task.failed", true)]
+    [TestCase("task.*", true)]
+    [TestCase("*.failed", true)]
+    [TestCase("task", true)]
+    [TestCase("*", true)]
+    [TestCase("task.running", false)]
+    [TestCase("service.*", false)]
+    public void Each_part_must_fit(string pattern, bool fits)
+    {
+        var failed = new ClusterEvent
+        {
+            Place = EventPlace.Beginning, At = DateTimeOffset.UnixEpoch, Type = "task", Action = "failed", Subject = "t",
+        };
+        Assert.That(EventPattern.Fits(pattern, failed), Is.EqualTo(fits));
+        Assert.That(EventPattern.ProblemOf(pattern), Is.Null);
+    }
+
+    [TestCase("tsk.failed", "'tsk.failed': unknown event type 'tsk': expected one of node, network, secret, config, service, volume, task, namespace, certificate, "
+        + "service-name, volume-move, backup-policy, backup, plugin. Did you mean task?")]
+    [TestCase("service.failed", "'service.failed': unknown action 'failed': expected one of create, update, remove, scale, scale-status")]
+    [TestCase("task.faild", "'task.faild': unknown action 'faild': expected one of running, complete, shutdown, failed, rejected, "
+        + "orphaned, preempt, hold. Did you mean failed?")]
+    public void What_could_never_fit_is_explained(string pattern, string problem) =>
+        Assert.That(EventPattern.ProblemOf(pattern), Is.EqualTo(problem));
+}

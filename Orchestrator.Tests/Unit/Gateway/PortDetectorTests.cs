@@ -1,0 +1,144 @@
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.Tests.Unit.Tasks;
+
+namespace Orchestrator.Tests.Unit.Gateway;
+
+public sealed class PortDetectorTests
+{
+    [TestCase(new uint[] { 3000 }, 3000)]
+    [TestCase(new uint[] { 80, 443 }, 80)]
+    public void The_image_determines_the_port_and_the_task_is_awaited_on_it(uint[] exposed, int port)
+    {
+        var story = Start(PortDetection.Required, exposed, listens: false);
+        Pass(story, 5);
+        Assert.That(story.Status.Message, Is.EqualTo($"waiting for the task to listen on port {port}"));
+        story.Listens = true;
+        Pass(story, 1);
+        Assert.That((story.Status.State, story.Status.Detected?.Exposed), Is.EqualTo((TaskState.Running, (int?)port)));
+    }
+
+    [Test]
+    public void A_task_runs_once_its_only_port_has_settled()
+    {
+        var story = Start(PortDetection.Reported, [8080, 9090]);
+        story.OpenPorts = [8080, 8080];
+        Pass(story, 1);
+        Assert.That(Summary(story), Is.EqualTo("Starting "));
+        Pass(story, 2);
+        Assert.That(Summary(story), Is.EqualTo("Running 8080"));
+    }
+
+    [Test]
+    public void A_port_that_is_open_alone_for_a_moment_is_never_reported_alone()
+    {
+        var story = Start(PortDetection.Reported, []);
+        story.OpenPorts = [9090];
+        Pass(story, 1);
+        story.OpenPorts = [9090, 8080];
+        Pass(story, 5);
+        Assert.That(Summary(story), Is.EqualTo("Running 8080 9090"));
+        Assert.That(story.Reported.Select(status => status.Detected?.Listening.Length), Has.None.EqualTo(1));
+    }
+
+    [Test]
+    public void A_port_that_opens_within_a_minute_counts_and_a_later_one_does_not_even_after_a_restart()
+    {
+        var story = Start(PortDetection.Reported, []);
+        story.OpenPorts = [8080];
+        Pass(story, 30);
+        Restart(story);
+        story.OpenPorts = [8080, 9090];
+        Pass(story, 40);
+        story.OpenPorts = [5005];
+        Restart(story);
+        Assert.That(story.Run(), Does.Not.Contain("scanports"));
+        Pass(story, 10);
+        Assert.That(Summary(story), Is.EqualTo("Running 8080 9090"));
+    }
+
+    [TestCase(PortDetection.Reported, "Running ")]
+    [TestCase(PortDetection.Required, "Starting ")]
+    public void Only_an_update_waits_longer_than_ten_seconds_for_a_port(PortDetection mode, string meanwhile)
+    {
+        var story = Start(mode, []);
+        Pass(story, 120);
+        Assert.That(Summary(story), Is.EqualTo(meanwhile));
+        story.OpenPorts = [8080];
+        Pass(story, 8);
+        Assert.That(Summary(story), Is.EqualTo("Running 8080"));
+    }
+
+    [Test]
+    public void An_ambiguous_port_holds_an_update_until_the_port_is_declared()
+    {
+        var story = Start(PortDetection.Required, []);
+        story.OpenPorts = [8080, 9090];
+        Pass(story, 120);
+        Assert.That(story.Status.State, Is.EqualTo(TaskState.Starting));
+        Assert.That(story.Status.Error, Does.EndWith("listens on 8080, 9090; set --domain-port"));
+        Assign(story, PortDetection.Observed);
+        Assert.That(story.Status.Serves, Is.True);
+    }
+
+    [Test]
+    public void A_running_task_is_scanned_only_after_it_gets_a_domain()
+    {
+        var story = Start(PortDetection.None, []);
+        story.OpenPorts = [8080];
+        Assert.That(story.After(TimeSpan.FromHours(1)), Is.Empty);
+        Assign(story, PortDetection.Reported);
+        Pass(story, 2);
+        Assert.That(Summary(story), Is.EqualTo("Running 8080"));
+    }
+
+    [Test]
+    public void The_ports_of_a_task_with_a_declared_port_are_reported_without_delaying_it()
+    {
+        var story = Start(PortDetection.Observed, []);
+        Assert.That(Summary(story), Is.EqualTo("Running "));
+        story.OpenPorts = [80];
+        Pass(story, 5);
+        Assert.That(Summary(story), Is.EqualTo("Running 80"));
+    }
+
+    [Test]
+    public void A_declared_port_is_awaited()
+    {
+        var story = new TaskStory(Assignments.Networked() with { HttpPorts = [8080] }) { Listens = false };
+        story.Run();
+        Assert.That(story.Status.Message, Is.EqualTo("waiting for the task to listen on port 8080"));
+    }
+
+    private static TaskStory Start(PortDetection mode, uint[] exposed, bool listens = true)
+    {
+        var story = new TaskStory(Assignments.Networked() with { PortDetection = mode })
+        {
+            Listens = listens, OnStart = container => container with { Exposed = [.. exposed] },
+        };
+        story.Run();
+        return story;
+    }
+
+    private static void Pass(TaskStory story, int seconds)
+    {
+        for (var tick = 0; tick < seconds * 10; tick++)
+            story.After(TimeSpan.FromMilliseconds(100));
+    }
+
+    private static void Assign(TaskStory story, PortDetection mode)
+    {
+        var task = story.View.Task;
+        story.View = story.View with { Task = task.Merge(task.Assignment with { PortDetection = mode }) };
+        story.Run();
+    }
+
+    /// <summary>The record comes from disk, and the container from a list, which has no details.</summary>
+    private static void Restart(TaskStory story) => story.View = new TaskAndContainer(
+        RecordSerializer.Deserialize<TaskRecord>(RecordSerializer.Serialize(story.View.Task)).AfterRestart(),
+        ContainerFinding.Of(new ContainerObservation("c1", story.View.Task.TaskId, ContainerState.Running)));
+
+    private static string Summary(TaskStory story) =>
+        $"{story.Status.State} {string.Join(' ', story.Status.Detected?.Listening ?? [])}";
+}

@@ -1,0 +1,25 @@
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Tests.Unit.Images;
+
+public sealed class InsecureRegistriesTests
+{
+    private static readonly InsecureRegistries Named = new("registry.local:5000", "Other.local", "10.0.0.0/8", "fd00::/8");
+
+    [TestCase("localhost", true)]
+    [TestCase("127.0.0.1", true)]
+    [TestCase("[::1]", true)]
+    [TestCase("registry.local", true)]
+    [TestCase("other.local", true)]
+    [TestCase("10.1.2.3", true)]
+    [TestCase("[fd00::5]", true)]
+    [TestCase("11.1.2.3", false)]
+    [TestCase("docker.io", false)]
+    [TestCase("localhost.example.com", false)]
+    public void This_host_and_those_that_are_named_may_do_without_TLS(string host, bool may) =>
+        Assert.That(Named.Has(host), Is.EqualTo(may));
+
+    [Test]
+    public void Nobody_else_may_when_none_is_named() =>
+        Assert.That((new InsecureRegistries().Has("10.1.2.3"), new InsecureRegistries().Has("127.0.0.1")), Is.EqualTo((false, true)));
+}

@@ -1,0 +1,65 @@
+using Orchestrator.NodeAgent.Networks.Firewall;
+
+namespace Orchestrator.Tests.Unit.Networks;
+
+public sealed class FirewallPlanTests
+{
+    private const string Ours = "-o sn0 -j ACCEPT|-i sn0 -j ACCEPT";
+    private const string Replies = "-o sn0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT";
+    private const string Outbound = $"-i sn0 -j ACCEPT|{Replies}";
+    private const string Drop = "! -i sn0 -o sn0 -m conntrack --ctstate NEW -j DROP";
+
+    [TestCase("-j DOCKER-USER|-j DOCKER-ISOLATION-STAGE-1|-o docker0 -j DOCKER|-j REJECT", 3)]
+    [TestCase("-s 192.0.2.0/24 -j DROP|-j DOCKER-USER|-j DOCKER-FORWARD|-j ufw-before-forward", 4)]
+    [TestCase("-s 192.0.2.0/24 -j DROP|-j blocklist", 3)]
+    [TestCase("-s 192.0.2.0/24 -j DROP|-m comment --comment \"the rest\" -j REJECT --reject-with icmp-host-prohibited", 2)]
+    [TestCase("-j ufw-before-forward|-j ufw-after-forward|-j ufw-reject-forward", 2)]
+    public void Rules_go_after_the_restrictions_of_the_owner_and_before_the_default_verdict(string forward, int position)
+    {
+        var rules = forward.Split('|').ToList();
+        Assert.That(Plan(rules), Has.Length.EqualTo(2).And.All.StartsWith($"-I FORWARD {position} "));
+        rules.InsertRange(position - 1, Ours.Split('|'));
+        Assert.That(Plan(rules), Is.Empty);
+    }
+
+    [Test]
+    public void Rules_above_the_jump_to_DOCKER_USER_are_replaced_before_they_are_deleted() =>
+        Assert.That(Plan($"{Ours}|-j DOCKER-USER".Split('|')), Is.EqualTo(new[]
+        {
+            "-I FORWARD 4 -i sn0 -j ACCEPT", "-I FORWARD 4 -o sn0 -j ACCEPT",
+            "-D FORWARD -o sn0 -j ACCEPT", "-D FORWARD -i sn0 -j ACCEPT",
+        }));
+
+    [TestCase("-P INPUT DROP|-P FORWARD DROP", Outbound)]
+    [TestCase("-A INPUT -j REJECT|-A FORWARD -j REJECT", Outbound)]
+    [TestCase("-P INPUT DROP|-P FORWARD ACCEPT", $"{Outbound}|{Drop}")]
+    [TestCase("-P INPUT DROP|-A FORWARD -j ufw6-after-forward", $"{Outbound}|{Drop}")]
+    [TestCase("-P INPUT DROP|-P FORWARD DROP|-A FORWARD -j DOCKER-USER", Ours)]
+    [TestCase("-A INPUT -j ufw6-after-input|-P FORWARD DROP", Ours)]
+    public void IPv6_ports_are_closed_where_INPUT_closes_those_of_the_engine(string owner, string expected)
+    {
+        var listing = owner.Split('|');
+        Assert.That(Plan6(listing).Select(command => command.Split(' ', 4)[3]), Is.EquivalentTo(expected.Split('|')));
+        Assert.That(FirewallPlan.Open(listing, isIpv6: false, "sn1", innerPort: 0), Has.None.Contains("conntrack"));
+    }
+
+    [Test]
+    public void IPv6_rules_follow_the_policy_and_stay_behind_a_port_that_the_owner_opens()
+    {
+        const string port = "-o sn0 -p tcp -m tcp --dport 8080 -j ACCEPT";
+        string[] closed = [.. Appended($"{port}|{Outbound}|{Drop}")];
+        Assert.That(Plan6(["-P INPUT DROP", "-P FORWARD DROP", .. Appended($"{port}|{Ours}")]),
+            Is.EqualTo(new[] { $"-I FORWARD 2 {Replies}", "-D FORWARD -o sn0 -j ACCEPT" }));
+        Assert.That(Plan6(["-P INPUT DROP", .. closed]), Is.Empty);
+        Assert.That(Plan6(closed),
+            Is.EqualTo(new[] { "-I FORWARD 2 -o sn0 -j ACCEPT", $"-D FORWARD {Replies}", $"-D FORWARD {Drop}" }));
+        Assert.That(FirewallPlan.Close(closed, "sn1"), Is.EqualTo(closed[1..].Select(rule => $"-D{rule[2..]}")));
+    }
+
+    private static IEnumerable<string> Appended(string rules) => rules.Split('|').Select(rule => $"-A FORWARD {rule}");
+
+    private static string[] Plan6(string[] listing) => [.. FirewallPlan.Open(listing, isIpv6: true, "sn1", innerPort: 0)];
+
+    private static string[] Plan(IEnumerable<string> forward) =>
+        [.. FirewallPlan.Open([.. forward.Select(rule => $"-A FORWARD {rule}")], isIpv6: false, "sn1", innerPort: 0)];
+}

@@ -1,0 +1,41 @@
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Firewall;
+
+namespace Orchestrator.Tests.Unit.Networks;
+
+public sealed class LocalPortPlanTests
+{
+    private static readonly PortConfig Port = new() { Target = 80, Published = 9000, Mode = PublishMode.Host };
+
+    [Test]
+    public void A_port_at_one_address_too_many_harms_no_other()
+    {
+        var tasks = Enumerable.Range(1, 64).Select(number => Task(number, $"10.9.0.{number}")).ToImmutableArray();
+        var full = LocalPortPlan.Empty.Next(tasks);
+        Assert.That((full.Ports.Length, full.Unfit.Length), Is.EqualTo((64, 0)));
+
+        // It comes first, by number and by text, and gets nothing for it.
+        var more = full.Next([Task(0, "10.1.1.1"), .. tasks, Task(99, "")]);
+
+        Assert.That(more.Unfit.Select(port => $"{port}"), Is.EqualTo(new[] { "tcp/10.1.1.1:9000" }));
+        Assert.That(more.Ports.Select(port => $"{port.Key} {port.Entry4}"),
+            Is.EqualTo(full.Ports.Select(port => $"{port.Key} {port.Entry4}").Append("tcp/9000 169.254.77.2")));
+        Assert.That(more.Next([Task(0, "10.1.1.1"), .. tasks.Skip(1)]).Unfit, Is.Empty);
+    }
+
+    [Test]
+    public void An_address_that_comes_or_goes_moves_no_other()
+    {
+        var tasks = Enumerable.Range(1, 40).Select(number => Task(number, $"10.9.0.{number}")).ToImmutableArray();
+        var before = LocalPortPlan.Empty.Next(tasks[20..]);
+        var after = before.Next(tasks[..30]);
+        Assert.That(
+            tasks[20..30].Select(task => after.Entries[System.Net.IPAddress.Parse(task.Ports[0].HostIp)]),
+            Is.EqualTo(tasks[20..30].Select(task => before.Entries[System.Net.IPAddress.Parse(task.Ports[0].HostIp)])));
+        Assert.That(after.Entries.Values.Distinct().Count(), Is.EqualTo(30));
+    }
+
+    private static PublishedTask Task(int number, string at) => new(
+        new TaskId($"t{number}"), [new NetworkAddress { Network = new NetworkId("n"), Address = $"10.0.1.{number}" }],
+        [Port with { HostIp = at }]);
+}

@@ -1,0 +1,115 @@
+using Orchestrator.Control;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Builders;
+
+namespace Orchestrator.Tests.Unit.Networks;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class NetworkGrowthTests
+{
+    private readonly ControlPlane plane = new();
+
+    [SetUp]
+    public void Found()
+    {
+        plane.AddCluster();
+        AddNode("a", 1, isCurrent: true);
+    }
+
+    [Test]
+    public void A_network_doubles_past_its_neighbours_and_running_tasks_keep_their_addresses()
+    {
+        var service = Fill(Formats.Volumes);
+        plane.AddNetwork("next");
+        var before = Addresses(service);
+        Grow();
+        Grow();
+        Assert.That(plane.State.NetworkNamed("net")!.ExtraSubnets, Is.EqualTo(new[] { "10.0.3.0/24", "10.0.4.0/23" }));
+        Assert.That(Addresses(service), Has.Length.EqualTo(600).And.SupersetOf(before));
+        Assert.That(Decide(), Is.Empty);
+        Assert.That(plane.AddNetwork("later").Subnet, Is.EqualTo("10.0.6.0/24"));
+    }
+
+    [Test]
+    public void A_subnet_that_another_network_took_meanwhile_is_refused()
+    {
+        Fill(Formats.Volumes);
+        var growth = Decide().Single();
+        plane.AddNetwork("faster");
+        Assert.That(plane.Propose(growth).Refusal, Is.Not.Null);
+    }
+
+    [TestCase(Formats.Volumes, "10.7.0.0/24")]
+    [TestCase(Formats.Secrets, "")]
+    public void Nothing_grows_with_an_explicit_subnet_or_an_older_manager(int level, string subnet)
+    {
+        Fill(level, subnet);
+        Assert.That(Decide(), Is.Empty);
+    }
+
+    [Test]
+    public void An_older_node_holds_growth_back_and_gets_no_task_of_a_grown_network()
+    {
+        var service = Fill(Formats.Volumes);
+        AddNode("old", 2, isCurrent: false);
+        Assert.That(Decide(), Is.Empty);
+        plane.SetNodeState("old", NodeState.Down);
+        plane.Propose(Decide().Single());
+        plane.SetNodeState("old", NodeState.Ready);
+        plane.Converge();
+        Assert.That(Addresses(service), Has.Length.EqualTo(506));
+        Assert.That(plane.State.TasksOn(new NodeId("old")).Values, Is.Empty);
+    }
+
+    [TestCase("", "10.0.1.128/25", "10.0.2.0/24")]
+    [TestCase("", "10.0.0.0/16 10.1.0.7/32", "10.1.1.0/24")]
+    [TestCase("", "10.0.0.0/8 172.16.0.0/24", "172.16.1.0/24")]
+    [TestCase("10.0.0.0/16", "10.0.0.0/8 10.0.1.0/24", "10.0.2.0/24")]
+    public void Automatic_subnets_avoid_the_routes_of_every_node(string pool, string routes, string subnet)
+    {
+        plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { AddressPools = pool == "" ? [] : [pool] } });
+        AddNode("b", 2, isCurrent: true, routes.Split(' '));
+        Assert.That(plane.AddNetwork("net").Subnet, Is.EqualTo(subnet));
+    }
+
+    [Test]
+    public void Ingress_avoids_the_routes_of_the_founder_and_doctor_reports_those_of_later_nodes()
+    {
+        var node = AddNode("b", 2, isCurrent: true, "10.0.0.0/16");
+        var ingress = IngressNetwork.New(StateSnapshot.Empty, plane.State.Cluster!, new NetworkId("new"), plane.Now, node);
+        Assert.That(ingress.Network.Subnet, Is.EqualTo("10.1.0.0/24"));
+        Assert.That(
+            Orchestrator.Manager.Api.Doctor.NetworkDiagnosis.Of(plane.State).Single().What,
+            Is.EqualTo("subnet 10.0.0.0/24 of network ingress overlaps the route to 10.0.0.0/16 on node b"));
+    }
+
+    private Node AddNode(string name, int number, bool isCurrent, params string[] routes) => plane.AddNode(name, node => node with
+    {
+        Number = number,
+        Description = node.Description with { Networking = new() { SupportsExtraSubnets = isCurrent, Routes = [.. routes] } },
+    });
+
+    private ServiceId Fill(int level, string subnet = "")
+    {
+        plane.Propose(new Transaction { Format = level });
+        plane.AddNetwork("net", spec => spec with { Pools = [new AddressPool { Subnet = subnet }] });
+        var service = plane.AddNetworkedService("web", publishes: false, "net");
+        plane.Scale(service, 600);
+        plane.Converge();
+        Assert.That(Addresses(service), Has.Length.EqualTo(252));
+        return service;
+    }
+
+    private string[] Addresses(ServiceId service) =>
+        [.. plane.Running(service).SelectMany(task => task.Addresses, (task, address) => $"{task.Id} {address.Address}")];
+
+    private ImmutableArray<Transaction> Decide() =>
+        new NetworkController().Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "").Parts;
+
+    private void Grow()
+    {
+        plane.Propose(Decide().Single());
+        plane.Converge();
+    }
+}

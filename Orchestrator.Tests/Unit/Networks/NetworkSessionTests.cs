@@ -1,0 +1,175 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Tests.Support.Sessions;
+
+namespace Orchestrator.Tests.Unit.Networks;
+
+/// <summary>What sessions say of networks, and to whom.</summary>
+[CancelAfter(60_000)]
+public sealed class NetworkSessionTests
+{
+    private static readonly NetworkId Net = new("net-1");
+
+    private static readonly NodeDescription Capable = new() { Hostname = "host", Networking = new NodeNetworking() };
+
+    private ManagerUnderTest manager = null!;
+    private NodeIdentity node = null!;
+    private NodeIdentity other = null!;
+    private ServiceId web;
+
+    [SetUp]
+    public async Task SetUp()
+    {
+        manager = await ManagerUnderTest.StartAsync();
+        (node, other) = (manager.AddNode(), manager.AddNode());
+    }
+
+    [TearDown]
+    public async Task TearDown()
+    {
+        await manager.DisposeAsync();
+        node.Dispose();
+        other.Dispose();
+    }
+
+    [Test]
+    public async Task Below_the_level_of_networks_nothing_of_them_is_stored_or_said(CancellationToken ct)
+    {
+        await using var agent = await ConnectAsync(node, ct);
+        await agent.ReceiveAsync<AssignmentSet>(ct);
+        var row = manager.State.Node(node.NodeId)!;
+        Assert.That((row.Number, row.Description.Networking), Is.EqualTo((0, (NodeNetworking?)null)));
+        Assert.That(manager.State.Level, Is.EqualTo(Formats.Lowest));
+    }
+
+    [Test]
+    public async Task When_the_level_rises_all_sessions_write_their_numbers_and_the_networks_follow(CancellationToken ct)
+    {
+        await using var first = await ConnectAsync(node, ct);
+        await using var second = await ConnectAsync(other, ct);
+        await first.ReceiveAsync<AssignmentSet>(ct);
+        manager.Proposer.Apply(new Transaction { Format = Formats.Networks });
+        var state = await manager.UntilAsync(now => now.Nodes.Values.All(row => row.Number > 0), ct);
+        Assert.That(state.Nodes.Values.Select(row => row.Number), Is.EquivalentTo(new[] { 1, 2 }));
+        Assert.That(state.Nodes.Values.Select(row => row.Description.Networking), Is.All.Not.Null);
+        var told = await first.ReceiveAsync<NetworkSet>(ct);
+        Assert.That((told.Complete, told.ResultsIn), Is.EqualTo((true, 1UL)));
+        Assert.That(told.Self, Is.EqualTo(state.Node(node.NodeId)!.Number));
+    }
+
+    [Test]
+    public async Task An_agent_without_networks_never_hears_of_them(CancellationToken ct)
+    {
+        AddNetwork();
+        await using var old = await ScriptedAgent.ConnectAsync(manager, node, ct);
+        await using var capable = await ConnectAsync(other, ct);
+        await BothAsync(capable, ct);
+        manager.AddTask(web, other.NodeId, TaskState.Running);
+        var mine = manager.AddTask(web, node.NodeId);
+        Assert.That((await old.ReceiveAsync<AssignmentSet>(ct)).Put.Single().TaskId, Is.EqualTo(mine.Id));
+        Assert.That(manager.State.Node(node.NodeId)!.Number, Is.Zero);
+    }
+
+    [Test]
+    public async Task A_node_knows_the_network_of_a_task_before_it_gets_the_task(CancellationToken ct)
+    {
+        AddNetwork();
+        await using var agent = await ConnectAsync(node, ct);
+        await BothAsync(agent, ct);
+        AddTask(node, "10.0.1.5", TaskState.Assigned);
+        var told = await agent.ReceiveAsync<NetworkSet>(ct);
+        Assert.That((told.Complete, told.AppliesTo, told.ResultsIn), Is.EqualTo((false, 1UL, 2UL)));
+        Assert.That(told.Networks.Single().Id, Is.EqualTo(Net));
+        Assert.That(told.Tasks.Single().Serves, Is.False);
+        var assigned = (await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single();
+        Assert.That(assigned.Networks.Single().Address, Is.EqualTo("10.0.1.5"));
+    }
+
+    [Test]
+    public async Task A_task_is_told_to_stop_when_every_node_has_taken_it_out(CancellationToken ct)
+    {
+        AddNetwork();
+        await using var agent = await ConnectAsync(node, ct);
+        await using var neighbour = await ConnectAsync(other, ct);
+        var task = AddTask(node, "10.0.1.5", TaskState.Running);
+        AddTask(other, "10.0.1.6", TaskState.Running);
+        await UntilBothServeAsync(agent, ct);
+        await UntilBothServeAsync(neighbour, ct);
+
+        manager.Update(manager.State.Task(task.Id)! with { Desired = TaskState.Shutdown });
+        var leaving = await UntilAsync(agent, task.Id, serves: false, ct);
+        var elsewhere = await UntilAsync(neighbour, task.Id, serves: false, ct);
+        await agent.SayAsync(new NetworkReceipt { Number = leaving }, ct);
+        await neighbour.SayAsync(new NetworkReceipt { Number = elsewhere }, ct);
+        while (true)
+            if (await agent.ReceiveAnyAsync(ct) is AssignmentSet set
+                && set.Put.Any(put => put.TaskId == task.Id && put.Desired == TaskState.Shutdown))
+                return;
+    }
+
+    [Test]
+    public async Task A_node_that_was_down_hears_of_its_own_tasks_first_and_stops_none_before(CancellationToken ct)
+    {
+        AddNetwork();
+        manager.Update(manager.State.Node(node.NodeId)! with
+        {
+            Number = 1, Description = Capable, Status = new NodeStatus { State = NodeState.Down },
+        });
+        var task = AddTask(node, "10.0.1.5", TaskState.Running);
+        manager.Update(task with { Desired = TaskState.Shutdown });
+        await using var agent = await ConnectAsync(node, ct);
+        var told = await agent.ReceiveAsync<NetworkSet>(ct);
+        Assert.That(told.Tasks.Single().Id, Is.EqualTo(task.Id));
+        Assert.That((await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single().Desired, Is.EqualTo(TaskState.Running));
+        await agent.SayAsync(new NetworkReceipt { Number = told.ResultsIn }, ct);
+        Assert.That((await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single().Desired, Is.EqualTo(TaskState.Shutdown));
+    }
+
+    private async Task<ScriptedAgent> ConnectAsync(NodeIdentity identity, CancellationToken ct)
+    {
+        var agent = await ScriptedAgent.OpenAsync(manager, identity, ct);
+        await agent.SayAsync(new AgentHello { Description = Capable }, ct);
+        return agent;
+    }
+
+    /// <summary>A node without a number gets its first sets in any order.</summary>
+    private static async Task BothAsync(ScriptedAgent agent, CancellationToken ct)
+    {
+        var kinds = new[] { await agent.ReceiveAnyAsync(ct), await agent.ReceiveAnyAsync(ct) }
+            .Select(message => message.GetType().Name);
+        Assert.That(kinds, Is.EquivalentTo(new[] { nameof(NetworkSet), nameof(AssignmentSet) }));
+    }
+
+    private static async Task UntilBothServeAsync(ScriptedAgent agent, CancellationToken ct)
+    {
+        var serving = new HashSet<TaskId>();
+        while (serving.Count < 2)
+            if (await agent.ReceiveAnyAsync(ct) is NetworkSet set)
+                serving.UnionWith(set.Tasks.Where(task => task.Serves).Select(task => task.Id));
+    }
+
+    private static async Task<ulong> UntilAsync(ScriptedAgent agent, TaskId task, bool serves, CancellationToken ct)
+    {
+        while (true)
+        {
+            var message = await agent.ReceiveAnyAsync(ct);
+            Assert.That(message is AssignmentSet set && set.Put.Any(put => put.Desired > TaskState.Complete), Is.False,
+                "no stop before every node has taken the task out");
+            if (message is NetworkSet told && told.Tasks.Any(row => row.Id == task && row.Serves == serves))
+                return told.ResultsIn;
+        }
+    }
+
+    private void AddNetwork()
+    {
+        manager.Proposer.Apply(new Transaction { Format = Formats.Networks });
+        manager.Proposer.Apply(Change.Create(new SwarmNetwork
+        {
+            Id = Net, Spec = new NetworkSpec { Name = "my_net" }, Number = 1, Subnet = "10.0.1.0/24", Gateway = "10.0.1.1",
+        }));
+        web = manager.AddService("web", new NetworkAttachment { Network = Net.Value });
+    }
+
+    private ServiceTask AddTask(NodeIdentity on, string address, TaskState state) =>
+        manager.AddTask(web, on.NodeId, state, new NetworkAddress { Network = Net, Address = address });
+}

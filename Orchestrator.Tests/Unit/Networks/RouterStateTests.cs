@@ -1,0 +1,72 @@
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.Tests.Unit.Networks;
+
+/// <summary>Rules for a cluster as it is told, without a kernel.</summary>
+public sealed class RouterStateTests
+{
+    private static readonly PortConfig Web = new() { Published = 80, Target = 8081 };
+
+    [Test]
+    public void While_a_service_changes_a_published_port_leads_to_each_task_as_it_was_made()
+    {
+        var rules = RulesOf(
+            TaskOf("old", "before", "10.0.1.5", Web with { Target = 8080 }),
+            TaskOf("older", "before", "10.0.1.6", Web with { Target = 0 }),
+            TaskOf("new", "after", "10.0.2.5"));
+        Assert.That(rules, Does.Contain("10.0.1.5 . 8080").And.Contain("10.0.2.5 . 8081").And.Not.Contain("10.0.1.6"));
+    }
+
+    [Test]
+    public void A_packet_that_misses_the_map_of_tasks_is_dropped_but_a_port_without_tasks_is_left_to_be_refused()
+    {
+        Assert.That(RulesOf(TaskOf("one", "after", "10.0.2.5"), TaskOf("two", "after", "10.0.2.6")),
+            Does.EndWith("}\nmeta nfproto ipv4 meta l4proto tcp drop").And.Not.Contain("ipv6"));
+        Assert.That(RulesOf(), Is.Empty);
+    }
+
+    [Test]
+    public void An_address_that_a_task_had_here_leads_to_others_of_its_service_until_it_is_given_anew()
+    {
+        RoutedTask[] staying = [Here("web", "10.0.2.5"), Here("shop", "10.0.2.6")];
+        var view = Told(NetworkView.Empty, [.. staying, Here("web", "10.0.2.9")]);
+        Assert.That(FormerOf(view), Is.Empty);
+        view = Told(view, staying);
+        Assert.That(FormerOf(view), Is.EqualTo(new[] { "10.0.2.9: dnat ip to 10.0.2.5" }));
+        view = Told(view, [.. staying, Here("shop", "10.0.2.9")]);
+        Assert.That(FormerOf(view), Is.Empty);
+        view = Told(view, staying);
+        Assert.That(FormerOf(view), Is.EqualTo(new[] { "10.0.2.9: dnat ip to 10.0.2.6" }));
+
+        static RoutedTask Here(string service, string address) =>
+            TaskOf($"{service} {address}", "after", address) with { Service = new ServiceId(service), Node = 1 };
+
+        static IEnumerable<string> FormerOf(NetworkView view)
+        {
+            var state = RouterState.Of(view, [], [], hasIpv6: true);
+            return state.Elements.Where(element => element.Set == "inet sn former4")
+                .Select(element => $"{element.Key}: {state.Chains[element.Value["goto ".Length..]].Split('\n')[0]}");
+        }
+    }
+
+    private static string RulesOf(params RoutedTask[] tasks) =>
+        RouterState.Of(Told(NetworkView.Empty, tasks), [], [], hasIpv6: true).Chains["pub_tcp_80"];
+
+    private static NetworkView Told(NetworkView before, params RoutedTask[] tasks) => before.With(new NetworkSet
+    {
+        Complete = true, Self = 1, ResultsIn = 1, Tasks = [.. tasks],
+        Services = [ServiceOf("web", Web), ServiceOf("shop", Web with { Published = 81 })],
+    })!;
+
+    private static RoutedService ServiceOf(string name, PortConfig port) => new()
+    {
+        Id = new ServiceId(name), Ports = [port], Endpoints = [new RoutedEndpoint { Network = new NetworkId("after") }],
+    };
+
+    private static RoutedTask TaskOf(string name, string network, string address, params PortConfig[] ports) => new()
+    {
+        Id = new TaskId(name), Service = new ServiceId("web"), Node = 2, Serves = true, Ports = [.. ports],
+        Addresses = [new NetworkAddress { Network = new NetworkId(network), Address = address }],
+    };
+}

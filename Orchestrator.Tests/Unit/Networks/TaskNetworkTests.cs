@@ -1,0 +1,150 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.Tests.Unit.Tasks;
+
+namespace Orchestrator.Tests.Unit.Networks;
+
+/// <summary>A task with networks on its node.</summary>
+[CancelAfter(60_000)]
+internal sealed class TaskNetworkTests
+{
+    private static readonly PortConfig Published = new() { Target = 80, Published = 8080, Mode = PublishMode.Host };
+
+    [Test]
+    public async Task Its_networks_are_made_ready_before_its_container_and_released_after_it()
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked()));
+        await rig.UntilAsync(1, TaskState.Running);
+        var prepared = rig.Runtime.Prepared[Assignments.Id(1)];
+        Assert.That(prepared.Networks.Single().Attachment, Is.EqualTo("addr@10.0.1.5"));
+        Assert.That(prepared.ResolverFile, Is.EqualTo($"/resolv/{Assignments.Id(1)}"));
+        Assert.That(rig.Network.Released, Is.Empty);
+
+        rig.Worker.Apply(Assignments.Remove(1, Assignments.Id(1)));
+        await rig.UntilForgottenAsync(1);
+        Assert.That(rig.Network.Released, Is.EqualTo(new[] { Assignments.Id(1) }));
+    }
+
+    [Test]
+    public async Task Ports_of_the_host_are_not_the_runtimes_and_its_status_tells_them()
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        var chosen = Published with { Published = 0, Target = 81 };
+        rig.Runtime.OnStart = container => container with { Health = ContainerHealth.Healthy };
+        rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked() with
+        {
+            HostPorts = [Published, chosen], IngressPorts = [new PortConfig { Target = 90 }],
+        }));
+        await rig.UntilAsync(1, TaskState.Running);
+        var prepared = rig.Runtime.Prepared[Assignments.Id(1)];
+        Assert.That(prepared.HostPorts, Is.Empty);
+        Assert.That(prepared.OwnPorts.Select(port => port.Target), Is.EqualTo(new[] { 80, 81, 90 }));
+        var told = rig.StatusOf(1)!.Ports;
+        Assert.That(told[0], Is.EqualTo(Published));
+        Assert.That(told[1].Published, Is.GreaterThan(0), "a number was chosen");
+    }
+
+    [Test]
+    public async Task While_networks_cannot_be_had_the_task_waits_and_says_why()
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        var isThere = false;
+        rig.Network.BeforePrepare = (_, _) => Volatile.Read(ref isThere)
+            ? Task.CompletedTask
+            : throw new NetworkException("nft is missing: install nftables");
+        rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked()));
+        await Eventually.True("the reason is told",
+            () => rig.StatusOf(1)?.Error == "network: nft is missing: install nftables");
+        Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Preparing));
+        Volatile.Write(ref isThere, true);
+        await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(250));
+        rig.Clock.Advance(TimeSpan.FromMilliseconds(250));
+        await rig.UntilAsync(1, TaskState.Running);
+        Assert.That(rig.StatusOf(1)!.Error, Is.Empty);
+    }
+
+    [Test]
+    public async Task It_runs_when_it_listens_at_its_ports()
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        // The container is this process, and its network that of this host.
+        rig.Runtime.OnStart = container => container with { Pid = Environment.ProcessId };
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Any, 0));
+        var port = (uint)((IPEndPoint)socket.LocalEndPoint!).Port;
+        rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked() with
+        {
+            IngressPorts = [new PortConfig { Target = port }],
+        }));
+        await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(50));
+        Assert.That(rig.StatusOf(1)!.Message, Is.EqualTo($"waiting for the task to listen on port {port}"));
+        socket.Listen();
+        await rig.AdvanceUntilAsync(1, TaskState.Running, TimeSpan.FromMilliseconds(50));
+    }
+
+    [Test]
+    public async Task An_end_is_noticed_also_while_it_does_not_listen_yet()
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        rig.Runtime.SendsEvents = false; // the exit is to be the only reason to inspect the container again
+        rig.Worker.Apply(Assignments.Change(0, Assignments.Networked() with { HostPorts = [Published] }));
+        await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(50));
+        rig.Clock.Advance(TimeSpan.FromMilliseconds(200));
+        rig.Runtime.SendsEvents = true;
+        rig.Runtime.Exit(Assignments.Id(1), 1);
+        await rig.UntilAsync(1, TaskState.Failed);
+    }
+
+    [TestCase("0500000A:0050", "01", true)]
+    [TestCase("0500000A:0050", "08", true)]
+    [TestCase("0500000A:0050", "04", true)] // closed by the program, but not yet acknowledged
+    [TestCase("0500000A:0050", "09", true)]
+    [TestCase("0500000A:0050", "0B", true)]
+    [TestCase("0500000A:0050", "05", false)] // the client has acknowledged everything
+    [TestCase("0500000A:0050", "06", false)] // over
+    [TestCase("0500000A:9C40", "01", false)] // to somebody else's port, from here
+    public void A_task_is_in_use_while_there_are_connections_to_ports_that_it_listens_on(
+        string local, string state, bool isInUse) => Assert.That(
+            ListeningPorts.AreInUse(
+            [
+                "   0: 00000000:0050 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",
+                $"   1: {local} 0A02000A:C350 {state} 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",
+            ], onlyUnserved: false),
+            Is.EqualTo(isInUse));
+
+    [TestCase("01", "00000000:00000000", 0, false)] // idle
+    [TestCase("01", "00000000:00000012", 0, true)] // not read
+    [TestCase("08", "00000012:00000000", 0, true)] // not sent
+    [TestCase("04", "00000012:00000000", 0, true)] // not sent, and closed by the program
+    [TestCase("04", "00000001:00000000", 0, false)] // only the FIN is unacknowledged
+    [TestCase("03", "00000000:00000000", 0, true)] // there is no room for it
+    [TestCase("06", "00000000:00000012", 0, false)] // over
+    [TestCase("01", "00000000:00000000", 1, true)] // not taken
+    public void A_connection_is_unserved_until_the_program_has_taken_it_and_read_what_came(
+        string state, string queues, int waiting, bool isUnserved) => Assert.That(
+            ListeningPorts.AreInUse(
+            [
+                $"   0: 00000000:0050 00000000:0000 0A 00000000:{waiting:X8} 00:00000000 00000000     0        0 1 1 0 100",
+                $"   1: 0500000A:0050 0A02000A:C350 {state} {queues} 00:00000000 00000000     0        0 1 1 0 100",
+            ], onlyUnserved: true),
+            Is.EqualTo(isUnserved));
+
+    [TestCase("00000000:0050", "0A", true)]
+    [TestCase("0500000A:0050", "0A", true)]
+    [TestCase("00000000000000000000000000000000:0050", "0A", true)]
+    [TestCase("0100007F:0050", "0A", false)] // nobody else reaches 127.0.0.1
+    [TestCase("00000000000000000000000001000000:0050", "0A", false)]
+    [TestCase("0500000A:0050", "01", false)] // a connection
+    public void Sockets_that_take_connections_are_read_from_the_kernels_table(string local, string state, bool listens) =>
+        Assert.That(
+            ListeningPorts.In(
+            [
+                "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode",
+                $"   0: {local} 00000000:0000 {state} 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",
+            ]),
+            Is.EqualTo(listens ? new uint[] { 80 } : []));
+}

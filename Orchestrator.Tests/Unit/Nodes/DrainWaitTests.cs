@@ -1,0 +1,23 @@
+using Orchestrator.Client.CommandLine;
+using Orchestrator.Tests.Support.CommandLine;
+
+namespace Orchestrator.Tests.Unit.Nodes;
+
+public sealed class DrainWaitTests
+{
+    [TestCase("drain", "the drain is not complete: task db.1 keeps running, because 1 replica is not ready")]
+    [TestCase("active", "the drain was cancelled")]
+    public async Task A_drain_that_cannot_finish_fails_with_the_reason(string availability, string error)
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        daemon.On("GET /nodes/n1", $$"""{"ID":"n1","Spec":{"Availability":"{{availability}}"},"Status":{"State":"ready"} }""")
+            .On("POST /nodes/n1/update", "").On("GET /nodes", "[]").On("GET /services", "[]")
+            .On("GET /tasks", """
+                [{"ID":"t1","ServiceID":"db","Slot":1,"DesiredState":"running",
+                  "Status":{"State":"running","StopBlockedBy":"1 replica is not ready"}}]
+                """);
+        var outcome = await CliRun.RunAsync(daemon, "node", "drain", "n1");
+        Assert.That(outcome.Error, Does.Contain(error));
+        Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Failed));
+    }
+}

@@ -1,0 +1,26 @@
+namespace Orchestrator.Tests.Unit.Primitives;
+
+public sealed class LongWaitTests
+{
+    [Test]
+    public async Task A_wait_of_some_months_lasts_as_long()
+    {
+        var clock = new FakeTimeProvider();
+        var waiting = LongWait.DelayAsync(TimeSpan.FromDays(120), clock, CancellationToken.None);
+        foreach (var part in new[] { 49, 49, 22 })
+        {
+            await clock.UntilTimerAsync(TimeSpan.FromDays(part));
+            Assert.That(waiting.IsCompleted, Is.False);
+            clock.Advance(TimeSpan.FromDays(part));
+        }
+        await waiting;
+    }
+
+    [Test]
+    public void A_timer_holds_what_is_left_of_a_limit()
+    {
+        using var timer = new CancellationTokenSource(LongWait.Capped(TimeSpan.FromHours(1440)), TimeProvider.System);
+        Assert.That(timer.IsCancellationRequested, Is.False);
+        Assert.That(LongWait.Capped(Timeout.InfiniteTimeSpan), Is.EqualTo(Timeout.InfiniteTimeSpan));
+    }
+}

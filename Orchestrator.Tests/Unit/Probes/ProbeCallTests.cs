@@ -1,0 +1,81 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Orchestrator.NodeAgent.Probes;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.Tests.Unit.Builders;
+
+namespace Orchestrator.Tests.Unit.Probes;
+
+/// <summary>The task is this process.</summary>
+[TestFixture]
+internal sealed class ProbeCallTests
+{
+    [TestCase("200 OK", "")]
+    [TestCase("302 Found", "")]
+    [TestCase("503 Not Yet", "GET http://localhost:PORT/healthz: 503 Not Yet")]
+    public async Task An_http_status_says_how_it_is(string status, string expected)
+    {
+        using var listener = Listen(out var port);
+        var answering = AnswerAsync(listener, status);
+        Assert.That(await AskAsync(ProbeWay.Http, $"http://localhost:{port}/healthz"),
+            Is.EqualTo(expected.Replace("PORT", $"{port}", StringComparison.Ordinal)));
+        var request = await answering;
+        Assert.That(request, Does.StartWith("GET /healthz HTTP/1.1").And.Contain($"Host: localhost:{port}"));
+    }
+
+    [Test]
+    public async Task Who_takes_a_connection_may_still_not_answer()
+    {
+        using var listener = Listen(out var port);
+        Assert.That(await AskAsync(ProbeWay.Tcp, $"{port}"), Is.Empty);
+        Assert.That(await AskAsync(ProbeWay.Http, $"http://localhost:{port}/", patience: 300),
+            Is.EqualTo($"GET http://localhost:{port}/: no response within 300ms"));
+    }
+
+    [TestCase(ProbeWay.Http, "http://localhost:PORT/", "GET http://localhost:PORT/: Connection refused")]
+    [TestCase(ProbeWay.Tcp, "PORT", "port PORT: Connection refused")]
+    public async Task Where_nobody_listens_the_answer_is_no(ProbeWay way, string target, string expected)
+    {
+        using var closed = new ClosedPort();
+        var port = closed.Port;
+        Assert.That(await AskAsync(way, target.Replace("PORT", $"{port}", StringComparison.Ordinal)),
+            Is.EqualTo(expected.Replace("PORT", $"{port}", StringComparison.Ordinal)));
+    }
+
+    [Test]
+    public async Task What_a_program_writes_moves_nobodys_cursor()
+    {
+        var runtime = new FakeRuntime(TimeProvider.System) { Answer = _ => new CommandEnd(1, "\u001b[2Jgone") };
+        Assert.That(await AskAsync(ProbeWay.Command, "check", runtime: runtime),
+            Is.EqualTo("the probe command exited with code 1:  [2Jgone"));
+    }
+
+    private static async Task<string> AskAsync(
+        ProbeWay way, string target, int patience = 20_000, FakeRuntime? runtime = null)
+    {
+        var answer = await new ProbeCall(runtime ?? new FakeRuntime(TimeProvider.System), TimeProvider.System).AskAsync(
+            new TaskProbe(way, target, new HealthCheck { Timeout = TimeSpan.FromMilliseconds(patience) }),
+            new ContainerObservation("c1", Assignments.Id(1), ContainerState.Running) { Pid = Environment.ProcessId },
+            IPAddress.Loopback, CancellationToken.None);
+        Assert.That(answer.IsYes, Is.EqualTo(answer.Why.Length == 0));
+        return answer.Why;
+    }
+
+    private static TcpListener Listen(out int port)
+    {
+        var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        port = ((IPEndPoint)listener.LocalEndpoint).Port;
+        return listener;
+    }
+
+    private static async Task<string> AnswerAsync(TcpListener listener, string status)
+    {
+        using var client = await listener.AcceptTcpClientAsync();
+        var buffer = new byte[4096];
+        var count = await client.GetStream().ReadAsync(buffer);
+        await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n"));
+        return Encoding.ASCII.GetString(buffer, 0, count);
+    }
+}

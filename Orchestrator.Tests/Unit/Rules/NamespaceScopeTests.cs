@@ -1,0 +1,43 @@
+using System.Text.RegularExpressions;
+
+namespace Orchestrator.Tests.Unit.Rules;
+
+/// <summary>Handlers read <c>ManagerContext.State</c>, which hides other namespaces. Each exception is listed here.</summary>
+public sealed class NamespaceScopeTests
+{
+    /// <summary>Folders without namespaced objects in their responses, or whose routes need a cluster-wide role.</summary>
+    private static readonly string[] ClusterLevel =
+    [
+        "Access/", "Audit/", "Recovery/", "Containers/", "Engines/", "Http/", "Info/", "Metrics/", "Nodes/", "Oidc/",
+        "Quotas/", "Queues/", "Clustering/", "WebUi/", "ApiContext.cs", "ManagerContext.cs", "Common/ClusterLevel.cs",
+        "Common/Proposing.cs",
+    ];
+
+    private static readonly Dictionary<string, string> Reviewed = new()
+    {
+        ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
+        ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
+        ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",
+        ["Images/ClusterImageEndpoints.cs"] = "lists all images only for a cluster-wide caller",
+        ["Logs/LogEndpoints.cs"] = "names the tasks of a scoped lookup",
+        ["Logs/ServiceLog.cs"] = "follows the services of a scoped lookup",
+        ["Networks/NetworkWrites.cs"] = "checks whether other namespaces use a network, and names none",
+        ["Services/ServiceWrites.cs"] = "plans against all tasks, and reports the caller's service",
+        ["Tasks/TaskEndpoints.cs"] = "lists a node's tasks of all namespaces only for a cluster-wide caller",
+        ["Volumes/ImageVolumeWarnings.cs"] = "reads nodes, and the service that the request has just written",
+        ["Volumes/VolumeEndpoints.cs"] = "lists a drain's moves of all namespaces only for callers who may drain",
+        ["Webhooks/WebhookAuthenticator.cs"] = "finds the webhook that determines the namespace",
+    };
+
+    [Test]
+    public void Only_reviewed_handlers_read_the_state_of_all_namespaces()
+    {
+        const string api = "Orchestrator/Manager/Api/";
+        var unscoped = new Regex(
+            @"(?<!Control)\.Store\b|\.Unscoped\b|StateStore\.After\b|\b(context|api)\.Manager\b(?! is null)");
+        var users = SourceTree.Product.Where(file => file.IsIn("Manager/Api") && unscoped.IsMatch(file.Text))
+            .Select(file => file.Path[api.Length..])
+            .Where(path => !ClusterLevel.Any(allowed => path.StartsWith(allowed, StringComparison.Ordinal)));
+        Assert.That(users, Is.EquivalentTo(Reviewed.Keys));
+    }
+}

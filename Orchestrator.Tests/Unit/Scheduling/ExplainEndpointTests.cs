@@ -1,0 +1,296 @@
+using System.Diagnostics;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Tests.Unit.Scheduling;
+
+/// <summary>What the scheduler would do, over the API; nothing of it is written.</summary>
+[NonParallelizable]
+public sealed class ExplainEndpointTests
+{
+    private ApiHost host = null!;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        host = await ApiHost.StartManagerAsync();
+        await host.ApplyAsync(Change.Create(ApiHost.SampleNode("node2", "worker2") with
+        {
+            Spec = new NodeSpec { Availability = Availability.Drain },
+        }));
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await host.DisposeAsync();
+
+    [Test]
+    public async Task A_service_is_explained_by_its_next_task()
+    {
+        var web = await host.CreateServiceAsync("web");
+        var told = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
+        Assert.That(((string)told["ServiceID"]!, (int)told["Waiting"]!, told["WaitingSince"]), Is.EqualTo((web.Id.Value, 0, (object?)null)));
+        Assert.That(told["Next"]!["Best"]!.ToJsonString(), Is.EqualTo(
+            $$$"""[{"NodeID":"{{{FakeNode.Id}}}","Name":"manager1","Fits":true,"Score":{"Failures":0,"UnmetWishes":0,"TasksOfService":0,"ReservedPercent":0,"Tasks":0}}]"""));
+        Assert.That(told["Next"]!["Refusals"]!.ToJsonString(), Is.EqualTo(
+            """[{"Filter":"ready","Nodes":1,"Summary":"1 node not available for new tasks","Wakes":"a node becomes ready","Shown":[{"NodeID":"node2","Name":"worker2","Fits":false,"Filter":"ready","Detail":"the node\u0027s availability is drain","Remedy":"swarmnet node update --availability active worker2"}]}]"""));
+
+        await host.AddTaskAsync(web, 1, TaskState.Pending);
+        told = (await host.GetAsync($"/v1.50/swarmnet/v1/explain/services/{web.Id.Value[..5]}")).Json;
+        Assert.That(((int)told["Waiting"]!, told["WaitingSince"] is not null), Is.EqualTo((1, true)));
+        Assert.That((await host.GetAsync("/swarmnet/v1/explain/services/no")).Status, Is.EqualTo(404));
+    }
+
+    [Test]
+    public async Task What_fails_over_and_over_is_told_with_its_last_reason_and_when_it_is_tried_again()
+    {
+        var web = await host.CreateServiceAsync("web");
+        var failed = await host.AddTaskAsync(web, 1, TaskState.Failed, FakeNode.Id.Value);
+        failed = failed with { Desired = TaskState.Shutdown, Status = failed.Status with { Error = "task: non-zero exit (3)" } };
+        var again = TimeProvider.System.GetUtcNow().AddMinutes(1);
+        await host.ApplyAsync(Change.Update(failed));
+        var next = await host.AddTaskAsync(web, 1, TaskState.Ready, FakeNode.Id.Value);
+        await host.ApplyAsync(Change.Update(next with
+        {
+            Desired = TaskState.Ready, Restart = new RestartRecord { Replaces = failed.Id, Failures = 4, NotBefore = again },
+        }));
+        await host.AddTaskAsync(web, 2, TaskState.Running, FakeNode.Id.Value);
+
+        var told = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
+        var one = told["Failing"]!.AsArray().Single()!;
+        Assert.That(((int)told["FailingTasks"]!, (string)one["Name"]!, (string)one["TaskID"]!, (int)one["Times"]!), Is.EqualTo((1, "web.1", failed.Id.Value, 4)));
+        Assert.That(((string)one["Node"]!, (string)one["Err"]!, (DateTimeOffset)one["Again"]!), Is.EqualTo(("manager1", "task: non-zero exit (3)", again)));
+        told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{next.Id}")).Json;
+        Assert.That((int)told["Failing"]!["Times"]!, Is.EqualTo(4));
+    }
+
+    [Test]
+    public async Task Tasks_that_fail_their_readiness_probe_are_listed()
+    {
+        var web = await host.CreateServiceAsync("web", 3);
+        await host.AddTaskAsync(web, 1, TaskState.Running, FakeNode.Id.Value);
+        foreach (var (slot, state) in new[] { (3, TaskState.Running), (2, TaskState.Starting), (1, TaskState.Failed) })
+        {
+            var task = await host.AddTaskAsync(web, slot, state, FakeNode.Id.Value);
+            await host.ApplyAsync(Change.Update(task with { Status = task.Status with { Error = "not ready: 503" } }));
+        }
+        var explanation = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
+        Assert.That(explanation["Unready"]!.AsArray().Select(task => $"{task!["Name"]} {task["Err"]}"),
+            Is.EqualTo(new[] { "web.2 not ready: 503", "web.3 not ready: 503" }));
+        Assert.That((int)explanation["UnreadyTasks"]!, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_task_that_no_other_follows_is_not_wanted_to_run()
+    {
+        var answer = await host.PostAsync(
+            "/services/create", """{"Name":"once","TaskTemplate":{"ContainerSpec":{"Image":"a"},"RestartPolicy":{"Condition":"none"}}}""");
+        Assert.That(answer.Status, Is.EqualTo(201), answer.Body);
+        var task = await host.AddTaskAsync(host.State.ServiceNamed("once")!, 1, TaskState.Failed, FakeNode.Id.Value);
+        var told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{task.Id}")).Json;
+        Assert.That(((string)told["DesiredState"]!, (int)told["Failing"]!["Times"]!, told["Failing"]!["Again"]), Is.EqualTo(("shutdown", 1, (object?)null)));
+    }
+
+    [Test]
+    public async Task A_task_that_waits_is_explained_and_one_that_runs_is_judged_without_itself()
+    {
+        var answer = await host.PostAsync("/services/create", """
+            {"Name":"one","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Placement":{"MaxReplicas":1}},
+             "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":8080,"PublishMode":"host"}]}}
+            """);
+        Assert.That(answer.Status, Is.EqualTo(201), answer.Body);
+        var one = host.State.ServiceNamed("one")!;
+        var runs = await host.AddTaskAsync(one, 1, TaskState.Running, FakeNode.Id.Value);
+        var waits = await host.AddTaskAsync(one, 2, TaskState.Pending);
+
+        var told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{runs.Id}")).Json;
+        Assert.That(((string)told["Name"]!, (string)told["State"]!, (bool)told["Node"]!["Fits"]!, told["Next"]), Is.EqualTo(("one.1", "running", true, (object?)null)));
+
+        told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{waits.Id}")).Json;
+        Assert.That(((int)told["Next"]!["Fitting"]!, told["Node"]), Is.EqualTo((0, (object?)null)));
+        Assert.That((string)told["Next"]!["Reason"]!, Is.EqualTo(
+            "no suitable node (host-mode port already in use on 1 node; 1 node not available for new tasks); retried when a task ends, or a node becomes ready"));
+    }
+
+    [Test]
+    public async Task A_task_goes_by_its_name_too_and_the_wanted_one_of_a_slot_is_meant()
+    {
+        var web = await host.CreateServiceAsync("web-1");
+        var wanted = await host.AddTaskAsync(web, 1, TaskState.Running, FakeNode.Id.Value);
+        var former = await host.AddTaskAsync(web, 1, TaskState.Failed, FakeNode.Id.Value);
+        await host.ApplyAsync(Change.Update(host.State.Task(former.Id)! with { Desired = TaskState.Shutdown }));
+        Assert.That((string)(await host.GetAsync("/swarmnet/v1/explain/tasks/WEB-x.1")).Json["message"]!, Is.EqualTo("task WEB-x.1 not found"));
+        foreach (var name in new[] { "web-1.1", "Web-1.1", wanted.Id.Value })
+            Assert.That((string)(await host.GetAsync($"/swarmnet/v1/explain/tasks/{name}")).Json["TaskID"]!, Is.EqualTo(wanted.Id.Value), name);
+        Assert.That((await host.GetAsync("/swarmnet/v1/explain/tasks/web-1.2")).Status, Is.EqualTo(404));
+    }
+
+    [Test]
+    public async Task What_waits_says_what_its_last_try_came_to()
+    {
+        var web = await host.CreateServiceAsync("web");
+        var waits = await host.AddTaskAsync(web, 1, TaskState.Pending);
+        await host.ApplyAsync(Change.Update(waits with { Status = waits.Status with { Error = "waits for others" } }));
+        Assert.That((string)(await host.GetAsync("/swarmnet/v1/explain/services/web")).Json["Err"]!, Is.EqualTo("waits for others"));
+    }
+
+    [Test]
+    public async Task A_dry_run_tells_what_would_be_pushed_out()
+    {
+        await host.PostAsync("/services/create", Spec("low", 2));
+        var low = host.State.ServiceNamed("low")!;
+        await host.AddTaskAsync(low, 1, TaskState.Running, FakeNode.Id.Value);
+        await host.AddTaskAsync(low, 2, TaskState.Running, FakeNode.Id.Value);
+        var spec = Spec("high", 1).Replace("{\"Name\"", """{"Labels":{"swarmnet.priority":"5","swarmnet.preempt":"true"},"Name" """, StringComparison.Ordinal);
+        var plan = (await host.PostAsync("/swarmnet/v1/explain/services", spec)).Json;
+        Assert.That(plan["PushedOut"]!.ToJsonString(), Is.EqualTo(
+            $$"""[{"NodeID":"{{FakeNode.Id}}","Name":"manager1","Tasks":["low.2"]}]"""));
+        plan = (await host.PostAsync("/swarmnet/v1/explain/services", Spec("equal", 1))).Json;
+        Assert.That(plan["PushedOut"], Is.Null);
+    }
+
+    [Test]
+    public async Task A_node_tells_what_it_holds_and_what_it_would_take()
+    {
+        await host.PostAsync("/services/create", """
+            {"Name":"big","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Resources":{"Reservations":{"MemoryBytes":3221225472}}}}
+            """);
+        var big = host.State.ServiceNamed("big")!;
+        await host.AddTaskAsync(big, 1, TaskState.Running, FakeNode.Id.Value);
+        await host.AddTaskAsync(big, 2, TaskState.Pending);
+        await host.AddTaskAsync(await host.CreateServiceAsync("small"), 1, TaskState.Pending);
+
+        var told = (await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json;
+        Assert.That(((int)told["Tasks"]!, (long)told["Reserved"]!["MemoryBytes"]!, (long)told["Capacity"]!["MemoryBytes"]!), Is.EqualTo((1, 3L << 30, 4L << 30)));
+        Assert.That(told["Waiting"]!.AsArray().Select(waiting => ((string)waiting!["Name"]!, (string?)waiting["Verdict"]!["Detail"])), Is.EqualTo(new[]
+        {
+            ("big", "requires memory 3GiB, free 1GiB of 4GiB"), ("small", null),
+        }));
+    }
+
+    [Test]
+    public async Task A_dry_run_places_all_replicas_and_writes_nothing()
+    {
+        var before = host.State;
+        var plan = (await host.PostAsync("/swarmnet/v1/explain/services", Spec("dry", 3))).Json;
+        Assert.That(((int)plan["Tasks"]!, (int)plan["Placed"]!), Is.EqualTo((3, 2)));
+        Assert.That(plan["Nodes"]!.ToJsonString(), Is.EqualTo($$"""[{"NodeID":"{{FakeNode.Id}}","Name":"manager1","Tasks":2}]"""));
+        Assert.That((string)plan["Next"]!["Reason"]!, Does.StartWith("no suitable node (1 node not available for new tasks; insufficient resources on 1 node)"));
+        Assert.That(host.State, Is.SameAs(before));
+        Assert.That((int)(await host.PostAsync("/swarmnet/v1/explain/services?consistency=stale", Spec("", 2))).Json["Placed"]!, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_dry_run_is_refused_as_the_creation_would_be()
+    {
+        await host.CreateServiceAsync("web");
+        foreach (var spec in new[] { Spec("web", 1), Spec("-bad-", 1), "{}" })
+        {
+            var dry = await host.PostAsync("/swarmnet/v1/explain/services", spec);
+            var real = await host.PostAsync("/services/create", spec);
+            Assert.That((dry.Status, dry.Message), Is.EqualTo((real.Status, real.Message)));
+        }
+    }
+
+    [Test]
+    public async Task A_node_tells_what_it_says_of_networks()
+    {
+        await NetworksAsync(FakeNode.Id, new NodeNetworking { PublicKey = "key", TakenPorts = ["tcp/80 nginx (812)"] });
+        await NetworksAsync(new NodeId("node2"), new NodeNetworking { Error = "networks need nft" });
+        Assert.That((await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json["Networks"]!.ToJsonString(), Is.EqualTo(
+            """{"Encrypts":true,"ClosedPorts":["tcp/80 nginx (812)"]}"""));
+        Assert.That((await host.GetAsync("/swarmnet/v1/explain/nodes/worker2")).Json["Networks"]!.ToJsonString(), Is.EqualTo(
+            """{"Err":"networking is unavailable on the node: networks need nft","Encrypts":false}"""));
+    }
+
+    [Test]
+    public async Task A_service_tells_where_its_published_ports_lead_elsewhere()
+    {
+        await NetworksAsync(FakeNode.Id, new NodeNetworking { TakenPorts = ["tcp/80 nginx (812)", "tcp/8080 java (9)", "udp/80 x (1)"] });
+        await NetworksAsync(new NodeId("node2"), new NodeNetworking { Error = "networks need nft" });
+        await host.PostAsync("/services/create", Published("web", "ingress", 80));
+        await host.PostAsync("/services/create", Published("own", "host", 8080));
+        var closed = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json["Closed"]!.AsArray();
+        Assert.That(closed.Select(node => ((string)node!["Name"]!, (string)node["Why"]!)), Is.EqualTo(new[]
+        {
+            ("manager1", "tcp/80 nginx (812)"), ("worker2", "networking is unavailable on the node: networks need nft"),
+        }));
+        Assert.That((await host.GetAsync("/swarmnet/v1/explain/services/own")).Json["Closed"], Is.Null);
+    }
+
+    [Test]
+    public async Task A_task_that_waits_for_its_network_is_explained()
+    {
+        await NetworksAsync(FakeNode.Id, new NodeNetworking { Error = "networks need nft" });
+        await host.PostAsync("/networks/create", """{"Name":"my_net"}""");
+        await host.PostAsync("/services/create", OnNetwork("web"));
+        var task = await host.AddTaskAsync(host.State.ServiceNamed("web")!, 1, TaskState.Pending);
+        var refusal = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{task.Id}")).Json["Next"]!["Refusals"]!.AsArray()
+            .Single(refusals => (string)refusals!["Filter"]! == "networks")!["Shown"]![0]!;
+        Assert.That(((string)refusal["Name"]!, (string)refusal["Detail"]!), Is.EqualTo(("manager1", "networking is unavailable on the node: networks need nft")));
+        var waiting = (await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json["Waiting"]![0]!;
+        Assert.That(((string)waiting["Name"]!, (string)waiting["Verdict"]!["Filter"]!), Is.EqualTo(("web", "networks")));
+    }
+
+    [Test]
+    public async Task A_dry_run_knows_networks()
+    {
+        await NetworksAsync(FakeNode.Id, new NodeNetworking());
+        await host.PostAsync("/networks/create", """{"Name":"my_net"}""");
+        await host.PostAsync("/networks/create", """{"Name":"safe","Options":{"encrypted":""}}""");
+        Assert.That((int)(await host.PostAsync("/swarmnet/v1/explain/services", OnNetwork("web"))).Json["Placed"]!, Is.EqualTo(1));
+        var plan = (await host.PostAsync("/swarmnet/v1/explain/services", OnNetwork("web", "safe"))).Json;
+        Assert.That((int)plan["Placed"]!, Is.Zero);
+        Assert.That((string)plan["Next"]!["Reason"]!, Does.StartWith("no suitable node (network safe is encrypted, and manager1, worker2 cannot encrypt"));
+        Assert.That((await host.PostAsync("/swarmnet/v1/explain/services", OnNetwork("web", "none_such"))).Status, Is.EqualTo(404));
+    }
+
+    [TestCase("ingress", "host", "as an ingress port")]
+    [TestCase("host", "ingress", "as a host-published port")]
+    public async Task A_port_of_every_node_is_no_other_services_port_of_single_nodes(string has, string wants, string told)
+    {
+        Assert.That((await host.PostAsync("/services/create", Published("web", has, 8080))).Status, Is.EqualTo(201));
+        var dry = await host.PostAsync("/swarmnet/v1/explain/services", Published("api", wants, 8080));
+        Assert.That((dry.Status, dry.Message), Is.EqualTo((400,
+            $"port '8080' is already in use by service 'web' ({host.State.ServiceNamed("web")!.Id}) {told}")));
+    }
+
+    [Test]
+    public async Task Answers_stay_small_and_quick_in_a_large_cluster()
+    {
+        await host.ApplyAsync([.. Enumerable.Range(0, 10_000).Select(at => Change.Create(ApiHost.SampleNode($"n{at:00000}", $"w{at}") with
+        {
+            Spec = new NodeSpec { Availability = at % 2 == 0 ? Availability.Active : Availability.Pause },
+        }))]);
+        await host.PostAsync("/swarmnet/v1/explain/services", Spec("warm", 1));
+        var watch = Stopwatch.StartNew();
+        var plan = (await host.PostAsync("/swarmnet/v1/explain/services", Spec("dry", 10_000))).Json["Next"]!;
+        Assert.That(watch.Elapsed, Is.LessThan(TimeSpan.FromSeconds(10)), "a loaded machine");
+        Assert.That(((int)plan["Nodes"]!, (int)plan["Fitting"]!, plan["Best"]!.AsArray().Count), Is.EqualTo((10_002, 5001, 500)));
+        Assert.That((int)plan["LeftOut"]!, Is.EqualTo(10_002 - 500 - 100));
+        TestContext.Out.WriteLine(watch.Elapsed);
+    }
+
+    /// <summary>As the node's agent would write it.</summary>
+    private async Task NetworksAsync(NodeId id, NodeNetworking networking)
+    {
+        var node = host.State.Node(id)!;
+        await host.ApplyAsync(Change.Update(node with
+        {
+            Number = host.State.Nodes.Keys.Order().ToList().IndexOf(id.Value) + 1,
+            Description = node.Description with { Networking = networking },
+        }));
+    }
+
+    private static string OnNetwork(string name, string network = "my_net") => $$"""
+        {"Name":"{{name}}","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Networks":[{"Target":"{{network}}"}]} }
+        """;
+
+    private static string Published(string name, string mode, int port) => $$"""
+        {"Name":"{{name}}","TaskTemplate":{"ContainerSpec":{"Image":"a"} },
+         "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":{{port}},"PublishMode":"{{mode}}"}]} }
+        """;
+
+    private static string Spec(string name, int replicas) => $$$"""
+        {"Name":"{{{name}}}","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Resources":{"Reservations":{"MemoryBytes":2147483648} } },
+         "Mode":{"Replicated":{"Replicas":{{{replicas}}} } } }
+        """;
+}

@@ -1,0 +1,65 @@
+namespace Orchestrator.Tests.Unit.Scheduling;
+
+public sealed class SecurityFiltersTests
+{
+    private ControlPlane _plane = null!;
+
+    [SetUp]
+    public void SetUp() => _plane = new ControlPlane();
+
+    [TestCase("swarmnet.privileged", "true", AgentAbilities.AllowsPrivileged, "privileged not allowed on 1 node")]
+    [TestCase("swarmnet.devices", "/dev/fuse", AgentAbilities.AllowsDevices, "devices not allowed on 1 node")]
+    [TestCase("swarmnet.pid", "host", AgentAbilities.AllowsHostPid, "host-pid not allowed on 1 node")]
+    [TestCase("swarmnet.service-account", "bot", AgentAbilities.TaskFiles, "not supported on 1 node")]
+    public void A_task_waits_until_a_node_allows_its_host_access(string label, string value, AgentAbilities ability, string reason)
+    {
+        AddNode("old", AgentAbilities.None);
+        AddNode("new", AgentAbilities.Teams);
+        var service = _plane.AddService("app", 1, spec => spec with { Labels = StringMap.Empty.Add(label, value) });
+        Assert.That(TasksOf(service).Single().Status.Error, Does.Contain(reason).And.Contain("too old on 1 node"));
+
+        _plane.ChangeNode("new", node => node with { Description = node.Description with { Abilities = AgentAbilities.Teams | ability } });
+        Assert.That(TasksOf(service).Single().NodeId, Is.EqualTo(new NodeId("new")));
+    }
+
+    [Test]
+    public void Older_agents_get_no_profiles_and_no_restricted_services([Values] bool hasProfile)
+    {
+        AddNode("old", AgentAbilities.Volumes);
+        var container = new ContainerSpec { Image = "app", Profiles = hasProfile ? new() { Seccomp = SeccompMode.Default } : null };
+        var service = _plane.AddService("app", 1, spec => spec with
+        {
+            Restrictions = hasProfile ? HostRestrictions.None : HostRestrictions.NoHostVolumes,
+            Template = spec.Template with { Container = container },
+        });
+        Assert.That(TasksOf(service).Single().Status.Error, Does.Contain("too old on 1 node"));
+    }
+
+    [Test]
+    public void A_restricted_service_is_never_placed_on_a_process_node()
+    {
+        AddNode("bare", AgentAbilities.Teams, "process");
+        var free = _plane.AddService("free", 1);
+        var restricted = _plane.AddService("restricted", 1, spec => spec with { Restrictions = HostRestrictions.NoProcessRuntime });
+        Assert.That(TasksOf(free).Single().NodeId, Is.Not.Null);
+        Assert.That(TasksOf(restricted).Single().Status.Error, Does.Contain("no permission for the process runtime on 1 node"));
+
+        AddNode("engine", AgentAbilities.Teams);
+        _plane.UpdateService(free, spec => spec with { Restrictions = HostRestrictions.NoProcessRuntime, Mode = new() { Replicas = 4 } });
+        var global = _plane.AddService("global", 0, spec => spec with
+        {
+            Restrictions = HostRestrictions.NoProcessRuntime, Mode = new() { Kind = ModeKind.Global },
+        });
+        Assert.That(TasksOf(free).Count(task => task.NodeId?.Value == "engine"), Is.EqualTo(3), "the current spec counts too");
+        Assert.That(TasksOf(global).Concat(TasksOf(restricted)).Select(task => task.NodeId?.Value), Is.All.EqualTo("engine"));
+    }
+
+    private void AddNode(string name, AgentAbilities abilities, string runtime = "docker") =>
+        _plane.AddNode(name, node => node with { Description = node.Description with { Abilities = abilities, Runtime = runtime } });
+
+    private ServiceTask[] TasksOf(ServiceId service)
+    {
+        _plane.Settle();
+        return [.. _plane.State.TasksOf(service).Values];
+    }
+}

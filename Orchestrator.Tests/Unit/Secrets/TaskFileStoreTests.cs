@@ -1,0 +1,125 @@
+using System.Text;
+using Orchestrator.Core.Templating;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Secrets;
+
+namespace Orchestrator.Tests.Unit.Secrets;
+
+public sealed class TaskFileStoreTests
+{
+    private static readonly TemplateContext Task = new() { TaskId = Assignments.Id(1), ServiceName = "web" };
+
+    private string _root = "";
+    private TaskFileStore _store = null!;
+
+    [SetUp]
+    public void SetUp()
+    {
+        _root = Path.Combine(Directory.CreateTempSubdirectory("swarmnet-test-").FullName, "memory");
+        _store = new TaskFileStore(_root);
+    }
+
+    [TearDown]
+    public void TearDown() => Directory.Delete(Path.GetDirectoryName(_root)!, recursive: true);
+
+    [Test]
+    public void Files_are_where_the_service_wants_them_with_its_mode()
+    {
+        Send("db", "hunter2");
+        Send("conf", "port=80");
+        var folder = _store.Prepare(Container([File("db", "db_password", 0x100)], [File("conf", "/etc/app/app.conf")]), Task)!;
+        var files = folder.Files.ToArray();
+        Assert.That(files.Select(file => file.Target), Is.EqualTo(new[] { "/run/secrets/db_password", "/etc/app/app.conf" }));
+        Assert.That(files.Select(file => System.IO.File.ReadAllText(file.Path)), Is.EqualTo(new[] { "hunter2", "port=80" }));
+        Assert.That(System.IO.File.GetUnixFileMode(files[0].Path), Is.EqualTo(UnixFileMode.UserRead));
+        Assert.That(System.IO.File.GetUnixFileMode(folder.Path),
+            Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
+    }
+
+    [TestCase("../../../../etc/passwd", "/etc/passwd")]
+    [TestCase("a/../../b", "/run/b")]
+    [TestCase("deep/below/it", "/run/secrets/deep/below/it")]
+    public void No_target_leads_out_of_the_tasks_folder(string target, string inContainer)
+    {
+        Send("db", "x");
+        var folder = _store.Prepare(Container([File("db", target)], []), Task)!;
+        var file = folder.Files.Single();
+        Assert.That(file.Target, Is.EqualTo(inContainer));
+        Assert.That(Path.GetFullPath(file.Path), Is.EqualTo(file.Path).And.StartsWith(folder.SecretsPath + "/"));
+        Assert.That(System.IO.File.Exists(file.Path));
+    }
+
+    [Test]
+    public void Templates_are_filled_in_for_the_task()
+    {
+        Send("db", "hunter2");
+        Send("conf", """{{.Service.Name}}:{{secret "db_password"}}@{{env "HOST"}}{{env "NONE"}}""", isTemplate: true);
+        var container = Container([File("db", "db_password")], [File("conf", "/conf")]) with { Env = ["HOST=a=b"] };
+        var folder = _store.Prepare(container, Task)!;
+        Assert.That(System.IO.File.ReadAllText(folder.Files.Last().Path), Is.EqualTo("web:hunter2@a=b"));
+    }
+
+    [Test]
+    public void A_template_that_names_a_file_that_the_service_lacks_ends_the_task_and_tells_no_content()
+    {
+        Send("conf", """hunter2 {{secret "nope"}}""", isTemplate: true);
+        var failure = Assert.Throws<RuntimeException>(() => _store.Prepare(Container([], [File("conf", "/conf")]), Task))!;
+        Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.Rejected));
+        Assert.That(failure.Message, Does.Contain("no secret with the target \"nope\"").And.Not.Contain("hunter2"));
+        Assert.That(Directory.Exists(Path.Combine(_root, Task.TaskId.Value)), Is.False);
+    }
+
+    [Test]
+    public void What_a_manager_has_not_sent_is_waited_for_and_what_it_takes_back_is_forgotten()
+    {
+        var container = Container([File("db", "db")], []);
+        var failure = Assert.Throws<RuntimeException>(() => _store.Prepare(container, Task))!;
+        Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That(failure.Message, Is.EqualTo("waiting for a manager to send secret db"));
+        Send("db", "x");
+        Assert.That(_store.Sent, Is.EqualTo(new[] { new FileId("db") }));
+        _store.Prepare(container, Task);
+        _store.Take(new TaskFileSet { Removed = [new FileId("db")] });
+        Assert.That(_store.Sent, Is.Empty);
+        Assert.That(_store.Prepare(container, Task)!.Files.Select(file => System.IO.File.ReadAllText(file.Path)),
+            Is.EqualTo(new[] { "x" }), "its own task keeps it, also for another daemon");
+    }
+
+    [Test]
+    public void Nothing_stays_of_tasks_that_ended()
+    {
+        Send("db", "x");
+        foreach (var number in Enumerable.Range(1, 3))
+            _store.Prepare(Container([File("db", "db")], []), Task with { TaskId = Assignments.Id(number) });
+        _store.Remove(Assignments.Id(1));
+        _store.Remove(Assignments.Id(1));
+        _store.KeepOnly([Assignments.Id(2)]);
+        Assert.That(Directory.EnumerateFileSystemEntries(_root).Select(Path.GetFileName),
+            Is.EqualTo(new[] { Assignments.Id(2).Value }));
+        _store.Remove(Assignments.Id(2));
+        Assert.That(Directory.Exists(_root), Is.False);
+    }
+
+    [Test]
+    public void A_host_without_a_place_in_memory_refuses_such_tasks_only()
+    {
+        var store = new TaskFileStore("");
+        Assert.That(store.IsAvailable, Is.False);
+        Assert.That(store.Prepare(Container([], []), Task), Is.Null);
+        store.Remove(Task.TaskId);
+        store.KeepOnly([]);
+        Assert.That(() => store.Prepare(Container([File("db", "db")], []), Task),
+            Throws.TypeOf<RuntimeException>().With.Message.Contains("mount a tmpfs at /run"));
+    }
+
+    private void Send(string id, string text, bool isTemplate = false) => _store.Take(new TaskFileSet
+    {
+        Put = [new TaskFileContent { Id = new FileId(id), Data = Encoding.UTF8.GetBytes(text), IsTemplate = isTemplate }],
+    });
+
+    private static FileReference File(string id, string target, uint mode = 0x124) =>
+        new() { Id = new FileId(id), Name = id, Target = target, Mode = mode };
+
+    private static ContainerSpec Container(ImmutableArray<FileReference> secrets, ImmutableArray<FileReference> configs) =>
+        new() { Image = "web:1", Secrets = secrets, Configs = configs };
+}

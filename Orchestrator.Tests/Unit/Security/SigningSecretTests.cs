@@ -1,0 +1,25 @@
+using System.Text;
+using Orchestrator.Core.Security;
+
+namespace Orchestrator.Tests.Unit.Security;
+
+public sealed class SigningSecretTests
+{
+    /// <summary>The example of Standard Webhooks, which its libraries are tested with.</summary>
+    [Test]
+    public void The_signature_is_that_of_Standard_Webhooks() => Assert.That(
+        SigningSecret.Sign(
+            "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "msg_p5jXN8AQM9LWM0D4loKWxJek",
+            DateTimeOffset.FromUnixTimeSeconds(1614265330), Encoding.UTF8.GetBytes("""{"test": 2432232314}""")),
+        Is.EqualTo("v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="));
+
+    [Test]
+    public void A_new_secret_is_one() => Assert.That(SigningSecret.IsOne(SigningSecret.New(IdSource.Secure)));
+
+    [TestCase("")]
+    [TestCase("whsec_")]
+    [TestCase("whsec_dG9vIHNob3J0")]
+    [TestCase("whsec_not base64, but long enough for one")]
+    [TestCase("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")]
+    public void What_no_receiver_could_check_is_none(string text) => Assert.That(SigningSecret.IsOne(text), Is.False);
+}

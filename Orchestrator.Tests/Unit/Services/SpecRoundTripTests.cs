@@ -1,0 +1,158 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Tests.Unit.Serialization;
+
+namespace Orchestrator.Tests.Unit.Services;
+
+/// <summary>What a client posts it reads back, and what it reads it can post.</summary>
+public sealed class SpecRoundTripTests
+{
+    [Test]
+    public void Every_member_of_a_service_goes_out_and_comes_back()
+    {
+        for (var seed = 0; seed < 50; seed++)
+        {
+            var spec = Sample(seed);
+            Assert.That(Bytes(Reread(spec)), Is.EqualTo(Bytes(spec)), $"seed {seed}");
+        }
+    }
+
+    [TestCase(ModeKind.Replicated)]
+    [TestCase(ModeKind.Global)]
+    [TestCase(ModeKind.ReplicatedJob)]
+    [TestCase(ModeKind.GlobalJob)]
+    public void Every_mode_goes_out_and_comes_back(ModeKind kind)
+    {
+        var spec = Sample(1) with { Mode = new ServiceMode { Kind = kind } };
+        Assert.That(Bytes(Reread(spec)), Is.EqualTo(Bytes(spec)));
+    }
+
+    /// <summary>Leaves out members at random: absent stays absent, and what is there stays as it is.</summary>
+    [Test]
+    public void What_is_posted_reads_back()
+    {
+        for (var seed = 0; seed < 300; seed++)
+            PostAndRead(seed);
+    }
+
+    private static void PostAndRead(int seed)
+    {
+        var random = new Random(seed);
+        var posted = ToJson(Sample(random.Next(1000)));
+        Prune(posted, random);
+        posted["TaskTemplate"]!["ContainerSpec"] ??= new JsonObject();
+        var stored = Read(posted);
+        var shown = ToJson(stored);
+        Assert.That(Missing(posted, shown, ""), Is.Empty, $"seed {seed}");
+        Assert.That(Bytes(Read(shown)), Is.EqualTo(Bytes(stored)), $"seed {seed}");
+    }
+
+    [Test]
+    public void A_node_goes_out_and_comes_back()
+    {
+        var spec = SampleValue.Of<NodeSpec>();
+        var json = new NodeSpecDto
+        {
+            Name = spec.Name, Labels = spec.Labels, Role = spec.Role.Word(), Availability = spec.Availability.Word(),
+        };
+        Assert.That(RecordSerializer.Serialize(NodeMapper.Read(json)), Is.EqualTo(RecordSerializer.Serialize(spec)));
+    }
+
+    [TestCase(1, 100)]
+    [TestCase(100, 100)]
+    [TestCase(101, 200)]
+    [TestCase(long.MaxValue, long.MaxValue)]
+    public void A_duration_keeps_ticks_and_little_is_not_nothing(long posted, long shown) =>
+        Assert.That(Wire.Nanoseconds(Wire.Time(posted, "")), Is.EqualTo(shown));
+
+    private static ServiceSpec Reread(ServiceSpec spec) => Read(ToJson(spec));
+
+    private static ServiceSpec Read(JsonNode json) =>
+        ServiceSpecMapper.Read(json.Deserialize(WireJson.Default.ServiceSpecDto)!);
+
+    private static JsonNode ToJson(ServiceSpec spec) =>
+        JsonSerializer.SerializeToNode(ServiceSpecMapper.Write(spec), WireJson.Default.ServiceSpecDto)!;
+
+    private static byte[] Bytes(ServiceSpec spec) => RecordSerializer.Serialize(spec);
+
+    private static ServiceSpec Sample(int seed)
+    {
+        var spec = SampleValue.Of<ServiceSpec>(seed);
+        var resources = spec.Template.Resources! with
+        {
+            Reservations = spec.Template.Resources.Reservations! with
+            {
+                Generic = [new() { Kind = "SSD", Count = 3 }, new() { Kind = "GPU", Unit = "a" }],
+            },
+        };
+        var container = spec.Template.Container with
+        {
+            Mounts = [.. spec.Template.Container.Mounts.Select(mount => mount with { Consistency = "" })],
+            Profiles = new SecurityProfiles
+            {
+                Seccomp = SeccompMode.Custom, SeccompProfile = """{"defaultAction":"SCMP_ACT_ALLOW"}""", AppArmor = (AppArmorMode)(seed % 2),
+                SeLinux = new SeLinuxLabel { User = "u", Role = "r", Type = "t", Level = "s0" },
+            },
+        };
+        return spec with
+        {
+            Mode = new ServiceMode { Replicas = (ulong)seed },
+            MatchesEitherDay = false, // set by the managers, not by clients
+            Namespace = "",
+            Restrictions = default,
+            Template = spec.Template with
+            {
+                Resources = resources,
+                Container = container,
+                Pod = new PodSpec
+                {
+                    Containers = [.. spec.Template.PodContainers().Select(member => member with { Container = container, Resources = resources })],
+                },
+            },
+        };
+    }
+
+    private static void Prune(JsonNode node, Random random)
+    {
+        if (node is JsonArray array)
+            foreach (var item in array.OfType<JsonObject>().Where(item => !item.ContainsKey("Spread")))
+                PruneItem(item, random);
+        if (node is not JsonObject map)
+            return;
+        foreach (var name in map.Select(member => member.Key).ToArray())
+            if (name is not "TaskTemplate" && random.Next(3) == 0)
+                map.Remove(name);
+            else if (map[name] is { } child && name is not ("Mode" or "GenericResources" or "Seccomp" or "AppArmor" or "SELinuxContext"))
+                Prune(child, random);
+    }
+
+    /// <summary>A mount needs its type, and a container of a pod its name, kind and spec.</summary>
+    private static void PruneItem(JsonObject item, Random random)
+    {
+        if (item["ContainerSpec"] is { } container)
+        {
+            Prune(container, random);
+            return;
+        }
+        var type = item["Target"] is not null ? (string?)item["Type"] : null;
+        Prune(item, random);
+        if (type is not null)
+            item["Type"] = type;
+    }
+
+    /// <summary>Everything that is posted and not shown the same; more may be shown.</summary>
+    private static IEnumerable<string> Missing(JsonNode? posted, JsonNode? shown, string path) => posted switch
+    {
+        JsonObject map when map.Count == 0 && shown is null => [],
+        JsonObject map => map.SelectMany(member => Missing(member.Value, shown?[member.Key], $"{path}.{member.Key}")),
+        JsonArray array when array.Count == (shown as JsonArray)?.Count =>
+            array.SelectMany((item, at) => Missing(item, shown![at], $"{path}[{at}]")),
+        JsonArray { Count: 0 } when shown is null => [],
+        _ => JsonNode.DeepEquals(posted, shown) ? [] : [$"{path}: posted {posted}, shown {shown}"],
+    };
+}

@@ -1,0 +1,56 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Sessions;
+using Orchestrator.Tests.Support.Sessions;
+
+namespace Orchestrator.Tests.Unit.Sessions;
+
+[CancelAfter(60_000)]
+public sealed class LivenessLoopTests
+{
+    private static readonly NodeId Id = new("a");
+
+    [Test]
+    public async Task A_stall_outside_the_pause_is_not_counted_against_nodes(CancellationToken ct)
+    {
+        var (time, store) = (new FakeTimeProvider(), new StateStore());
+        var proposer = new DirectProposer(store);
+        proposer.Apply(Change.Create(new Node { Id = Id, Status = new NodeStatus { State = NodeState.Ready } }));
+        var context = new DispatchingContext(store, proposer, time, IdSource.Secure);
+        var sessions = new SessionTable(time);
+        sessions.Open(Id);
+        var stall = new TaskCompletionSource();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var loop = new LivenessLoop(context, sessions, new NodeWriter(context), NullLogger.Instance) { Looked = _ => stall.Task }
+            .RunAsync(stop.Token);
+
+        time.Advance(TimeSpan.FromMinutes(1));
+        stall.SetResult();
+        await time.PassAsync(2);
+        Assert.That(store.Current.Node(Id)!.Status.State, Is.EqualTo(NodeState.Ready));
+        await stop.CancelAsync();
+        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Test]
+    public async Task A_clock_that_is_set_forward_takes_no_node_down(CancellationToken ct)
+    {
+        var time = new FakeTimeProvider();
+        var store = new StateStore();
+        var proposer = new DirectProposer(store);
+        proposer.Apply(Change.Create(new Node { Id = Id, Status = new NodeStatus { State = NodeState.Ready } }));
+        var context = new DispatchingContext(store, proposer, time, IdSource.Secure);
+        var sessions = new SessionTable(time);
+        sessions.Open(Id);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var loop = new LivenessLoop(context, sessions, new NodeWriter(context), NullLogger.Instance)
+            .RunAsync(stop.Token);
+        await time.PassAsync(9);
+        sessions.Touch(Id);
+        time.Set(TimeSpan.FromHours(1));
+        await time.PassAsync(9);
+        Assert.That(store.Current.Node(Id)!.Status.State, Is.EqualTo(NodeState.Ready));
+        await stop.CancelAsync();
+        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

@@ -1,0 +1,150 @@
+using Orchestrator.NodeAgent;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Sessions;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>An agent from its start to its end: what it knows of its tasks, and whom it tells.</summary>
+internal sealed class AgentLife
+{
+    private static readonly TimeSpan Gathering = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BetweenSweeps = TimeSpan.FromSeconds(30);
+
+    private readonly SimulatedCluster _cluster;
+    private readonly SortedDictionary<string, TaskWork> _tasks = new(StringComparer.Ordinal);
+    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed;
+    private readonly StatusOutbox _outbox;
+    private readonly AgentSessions _sessions;
+    private bool _savesSoon;
+    private bool _knowsAll;
+
+    public AgentLife(SimulatedCluster cluster, Host host)
+    {
+        (_cluster, Host) = (cluster, host);
+        _outbox = new StatusOutbox(host.Clock);
+        _sessions = new AgentSessions(cluster, this, _outbox);
+        _outbox.Ready = _sessions.SpeakSoon;
+        _unclaimed = host.Runtime.List().GroupBy(container => container.TaskId)
+            .ToDictionary(task => task.Key, task => task.ToImmutableArray());
+        foreach (var task in host.Disk.Tasks)
+            Add(task.AfterRestart(), isFresh: true);
+        After(BetweenSweeps, Sweep);
+    }
+
+    public Host Host { get; }
+
+    public bool IsAlive { get; private set; } = true;
+
+    public DateTimeOffset Now => Host.Clock.GetUtcNow();
+
+    public bool HasSession => _sessions.IsConnected;
+
+    public IEnumerable<TaskRecord> Tasks => _tasks.Values.Select(task => task.View.Task);
+
+    public bool HasStrayPredecessor(Assignment task) => StrayTasks.Block(_tasks.Values.Select(work => work.View), task);
+
+    public void Die() => IsAlive = false;
+
+    public void After(TimeSpan delay, Action action) => _cluster.After(delay, () =>
+    {
+        if (IsAlive)
+            action();
+    });
+
+    public void Greeted(SessionSettings settings) => _sessions.Greeted(settings);
+
+    public void Lost(Link link, string leader) => _sessions.Lost(link, leader);
+
+    public bool TrySay(AgentMessage message) => _sessions.TrySay(message);
+
+    public void Hear(StatusReceipt receipt) => _outbox.Acknowledge(receipt.Number);
+
+    public void Hear(AssignmentSet set)
+    {
+        if (!_sessions.Takes(set))
+            return;
+        foreach (var wanted in set.Put)
+        {
+            var task = Assign(wanted);
+            if (task.NeedsReport(wanted.Known, set.Complete))
+                _outbox.Put(task.TaskId, task.Status);
+        }
+        var kept = set.Put.Select(wanted => wanted.TaskId.Value).ToHashSet();
+        foreach (var gone in set.Complete ? [.. _tasks.Keys.Where(task => !kept.Contains(task))] : set.Removed.Select(task => task.Value))
+            Drop(gone);
+        if (!set.Complete)
+            return;
+        _knowsAll = true;
+        After(TimeSpan.Zero, CleanUp);
+    }
+
+    /// <summary>Something may have happened to the task's container.</summary>
+    public void Hint(TaskId task) => _tasks.GetValueOrDefault(task.Value)?.Hint();
+
+    /// <summary>The node found out itself how the task is.</summary>
+    public void Tell(TaskId task, TaskStatus status) => _outbox.Put(task, status);
+
+    public void Forget(TaskId task)
+    {
+        _tasks.Remove(task.Value);
+        SaveSoon();
+    }
+
+    /// <summary>A crash before that loses what is new.</summary>
+    public void SaveSoon()
+    {
+        if (_savesSoon)
+            return;
+        _savesSoon = true;
+        After(Gathering, () =>
+        {
+            _savesSoon = false;
+            Save();
+        });
+    }
+
+    public void Save() => Host.Disk = new AgentState { Tasks = [.. Tasks], Session = _sessions.Settings };
+
+    private TaskRecord Assign(Assignment wanted)
+    {
+        if (!_tasks.TryGetValue(wanted.TaskId.Value, out var task))
+            return Add(TaskRecord.New(wanted), isFresh: false);
+        task.Command(record => record.Merge(wanted));
+        return task.View.Task;
+    }
+
+    private void Drop(string task)
+    {
+        _tasks.GetValueOrDefault(task)?.Command(record => record with { Dropped = true });
+        _outbox.Forget(new TaskId(task));
+    }
+
+    private TaskRecord Add(TaskRecord task, bool isFresh)
+    {
+        var listed = _unclaimed.Remove(task.TaskId, out var found) ? found : [];
+        var work = new TaskWork(Host.Runtime, this, TaskProgress.TakeUp(task, listed, isFresh));
+        _tasks[task.TaskId.Value] = work;
+        SaveSoon();
+        return work.View.Task;
+    }
+
+    private void Sweep()
+    {
+        CleanUp();
+        After(BetweenSweeps, Sweep);
+    }
+
+    private void CleanUp()
+    {
+        var listed = Host.Runtime.List().ToDictionary(container => container.TaskId);
+        foreach (var task in _tasks.Values)
+            if (task.View.Seen.DiffersFrom(listed.GetValueOrDefault(task.View.Task.TaskId)))
+                task.Hint();
+        foreach (var container in listed.Values.Where(container => _knowsAll && !_tasks.ContainsKey(container.TaskId.Value)))
+        {
+            _unclaimed[container.TaskId] = [container];
+            Add(TaskRecord.Leftover(container.TaskId, container.ContainerId), isFresh: false);
+        }
+    }
+}

@@ -1,0 +1,70 @@
+using System.Globalization;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>One seed: a cluster in a bad world, where nothing wrong may happen; then in a good one, where all must come right.</summary>
+internal static class ClusterSimulation
+{
+    private const int ToldEvents = 400;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2);
+
+    /// <returns>what was found, with the last events; null when no rule was broken</returns>
+    /// <param name="scenario">adds loads, controllers and rules before the cluster begins; called again to trace a failure</param>
+    /// <param name="hosts">null for a random number</param>
+    public static string? Failure(int seed, Action<SimulatedCluster>? scenario = null, int? hosts = null) =>
+        Run(seed, scenario, hosts, isTraced: false) is null ? null : Run(seed, scenario, hosts, isTraced: true);
+
+    private static string? Run(int seed, Action<SimulatedCluster>? scenario, int? hosts, bool isTraced)
+    {
+        var cluster = new SimulatedCluster(seed, isTraced, hosts);
+        // NUnit's context would post the continuations of simulated requests to other threads.
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            scenario?.Invoke(cluster);
+            cluster.Begin();
+            RunFor(cluster, cluster.TimeUntilHealing ?? TimeSpan.FromSeconds(cluster.Random.Next(60, 400)));
+            cluster.Heal();
+            return Missing(cluster) is { } missing
+                ? Report(cluster, seed, $"{Patience.TotalMinutes} minutes after everything was healed: {missing}")
+                : null;
+        }
+        catch (Exception e)
+        {
+            // Whatever is thrown is a find, of whatever type it is.
+            return Report(cluster, seed, e is SafetyViolation ? e.Message : e.ToString());
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
+    }
+
+    private static string? Missing(SimulatedCluster cluster)
+    {
+        var end = cluster.Time.Now + HostClock.Units(Patience);
+        string? missing = "people still want something";
+        while (missing is not null && cluster.Time.Now < end)
+        {
+            cluster.World.Operator.Repair();
+            RunFor(cluster, BetweenLooks);
+            missing = cluster.Workload.HaveSaidAll() ? Goal.Missing(cluster) : "people still want something";
+        }
+        return missing;
+    }
+
+    private static void RunFor(SimulatedCluster cluster, TimeSpan time)
+    {
+        var until = cluster.Time.Now + HostClock.Units(time);
+        while (cluster.Time.Step(until))
+        {
+        }
+    }
+
+    private static string Report(SimulatedCluster cluster, int seed, string failure) => string.Create(CultureInfo.InvariantCulture,
+        $"seed {seed} ({cluster}): {failure}\nlast events:\n{cluster.History(ToldEvents)}\nSEED={seed} runs it again");
+}

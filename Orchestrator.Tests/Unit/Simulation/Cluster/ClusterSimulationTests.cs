@@ -1,0 +1,37 @@
+using System.Globalization;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>
+/// Whole clusters of the real code in simulated worlds. <c>SEED=n</c> runs that one only. The bugs that seeds have found are kept as
+/// patches in <c>Testdata/mutations</c>, since every change of the simulation makes other clusters of the same seeds.
+/// </summary>
+public sealed class ClusterSimulationTests
+{
+    private static readonly int Seeds = TestScale.Choose(sample: 15, all: 60, longRun: 300);
+
+    [Test]
+    public void No_seed_breaks_a_rule_and_every_cluster_comes_to_what_was_asked_for() =>
+        Run(Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } seed
+            ? [int.Parse(seed, CultureInfo.InvariantCulture)]
+            : Enumerable.Range(1, Seeds));
+
+    /// <summary>An agent that started what had been taken back, updates that hung, hosts that were asked for too much, and a disk that hung.</summary>
+    [Test]
+    public void Seeds_that_have_found_something_find_nothing_more() =>
+        Run([2312, 4230, 5209, 7562, 8044, 9063, 10794, 12632, 13347, 14239]);
+
+    [TestCaseSource(nameof(Thousands)), Category("Long"), Parallelizable(ParallelScope.All)]
+    public void No_seed_of_many_breaks_a_rule(int thousand) => Run(Enumerable.Range(thousand * 1000, 1000));
+
+    /// <summary>Each takes about five minutes of one core, so they are spread over two parts of a long run.</summary>
+    private static IEnumerable<TestCaseData> Thousands() => Enumerable.Range(1, 20)
+        .Select(thousand => new TestCaseData(thousand).SetCategory(thousand <= 10 ? "Seeds1" : "Seeds2"));
+
+    private static void Run(IEnumerable<int> seeds)
+    {
+        string[] failures = [.. seeds.Select(seed => ClusterSimulation.Failure(seed)).OfType<string>().Take(5)];
+        if (failures.Length > 0)
+            Assert.Fail(string.Join("\n\n", failures));
+    }
+}

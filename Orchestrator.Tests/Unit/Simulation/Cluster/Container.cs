@@ -1,0 +1,32 @@
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>What is on a host of one task, whoever knows of it.</summary>
+internal sealed class Container(Assignment assignment)
+{
+    public string Id { get; } = $"c-{assignment.TaskId}";
+
+    public Assignment Assignment => assignment;
+
+    public TaskId TaskId => assignment.TaskId;
+
+    public ContainerState State { get; set; } = ContainerState.Created;
+
+    public int? ExitCode { get; set; }
+
+    public ContainerHealth Health { get; set; }
+
+    public DateTimeOffset? StartedAt { get; set; }
+
+    public int Starts { get; set; }
+
+    public bool Runs => State == ContainerState.Running;
+
+    public void Exit(int code) => (State, ExitCode, Health) = (ContainerState.Exited, code, ContainerHealth.None);
+
+    public ContainerObservation Observe() => new(Id, TaskId, State)
+    {
+        ExitCode = ExitCode, Health = Health, StartedAt = StartedAt, Pid = Runs ? 1 : 0,
+    };
+}

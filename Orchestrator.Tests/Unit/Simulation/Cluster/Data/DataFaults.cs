@@ -1,0 +1,127 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Executable.Recovery;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+/// <summary>
+/// Faults of hosts and managers, up to the loss of all managers and the restore of an older state. They are rarer than
+/// <see cref="Mishaps"/>, so that most operations can complete.
+/// </summary>
+internal sealed class DataFaults(DataScenario scenario)
+{
+    /// <summary>The longest pause of an agent after failed runtime calls.</summary>
+    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(60);
+
+    private readonly Dictionary<Host, DateTimeOffset> _impairedUntil = [];
+    private readonly int _longestPause = scenario.Any([30, 90, 270]);
+
+    private SimulatedCluster Cluster => scenario.Cluster;
+
+    public void Begin()
+    {
+        if (scenario.OneIn(2))
+            scenario.Later(10, 120, BackUpCluster);
+        Continue();
+    }
+
+    /// <summary>The host's agent or runtime did not work at some time since then.</summary>
+    public bool WasImpaired(Host host, DateTimeOffset since) => _impairedUntil.GetValueOrDefault(host) >= since;
+
+    /// <summary>Random faults would seldom hit the few seconds of a backup's stop.</summary>
+    public void BackupHasStoppedTask()
+    {
+        if (scenario.OneIn(10))
+            scenario.Later(0, 2, StopManagers);
+    }
+
+    /// <summary>Makes the objects the first entry of the managers' log.</summary>
+    public void Load(ImmutableArray<IStoreObject> objects)
+    {
+        if (scenario.State.Cluster is not null)
+            return;
+        var first = Transaction.Of([.. objects.Select(Change.Create)]) with { Format = Transaction.CurrentFormat };
+        SafetyViolation.Unless(
+            StateStore.After(StateSnapshot.Empty, first, out var refusal) is not null, "a state can be loaded",
+            () => $"{refusal}");
+        Cluster.AnyManager()?.Propose(first, fence: 0, _ => { });
+        Cluster.After(TimeSpan.FromSeconds(5), () => Load(objects));
+    }
+
+    private void Continue() => scenario.Later(1, _longestPause, () =>
+    {
+        Inject(scenario.Any(Cluster.Hosts), scenario.Seconds(1, 70));
+        Continue();
+    });
+
+    private void Inject(Host host, TimeSpan duration)
+    {
+        switch (Cluster.Random.Next(9))
+        {
+            case < 2:
+                Cluster.Mishaps.Cut(host);
+                break;
+            case 2:
+                Impair(host, duration);
+                Cluster.Mishaps.KillFor(host, duration);
+                break;
+            case 3:
+                Impair(host, duration);
+                Cluster.Mishaps.KillFor(host, duration);
+                host.Runtime.ExitAll();
+                break;
+            case 4:
+                Impair(host, duration);
+                host.Runtime.HangFor(duration);
+                break;
+            case 5 when host.Runtime.Running.Any():
+                host.Runtime.Exit(scenario.Any([.. host.Runtime.Running]), 1);
+                break;
+            case 6:
+                StopManagers();
+                break;
+            default:
+                Cluster.Mishaps.MoveLeadership();
+                break;
+        }
+    }
+
+    private void Impair(Host host, TimeSpan duration)
+    {
+        Cluster.Trace(() => $"{host.Id} is impaired for {duration}");
+        var until = scenario.Now + duration + Recovery;
+        if (!WasImpaired(host, until))
+            _impairedUntil[host] = until;
+    }
+
+    private void StopManagers()
+    {
+        Cluster.Trace(() => "all managers stop");
+        var ticks = (int)(HostClock.Units(scenario.Seconds(20, 60)) / Timeline.Tick);
+        foreach (var member in Cluster.World.Members)
+            Cluster.World.Faults.CrashFor(member, ticks);
+    }
+
+    private void BackUpCluster()
+    {
+        Cluster.Trace(() => "$ cluster backup");
+        var backup = BackupImage.Of(scenario.State, scenario.Now);
+        scenario.Later(30, 180, () => RestoreCluster(backup.Restore()));
+    }
+
+    private void RestoreCluster(StateSnapshot old)
+    {
+        Cluster.Trace(() => "$ cluster restore");
+        scenario.Count(Effect.ClusterRestored);
+        if (StateChanges.Updated(old.Volumes, scenario.State.Volumes).Any(row => row.Old.IsActive && row.New.IsStale))
+            scenario.Count(Effect.RestoredStateHadOldCopy);
+        var manager = new Node { Id = new NodeId("restored-manager") };
+        var first = SoleManager.Of(old, manager);
+        first = first with { Changes = [.. first.Changes, .. BackupScheduler.AfterRestore(old, scenario.Now)] };
+        scenario.Writes.ManagersReplaced();
+        Cluster.ReplaceManagers();
+        // Simulated managers have no agent, and so no node.
+        Load(StateImage.Of(StateStore.After(old, first, out _)!).Objects.RemoveAll(row => row.Key == manager.Key));
+    }
+}

@@ -1,0 +1,12 @@
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+/// <summary>Effects that the seeds must reach together, so that no check passes for lack of events.</summary>
+internal enum Effect
+{
+    StoppedBackup, LiveBackup, DumpBackup, ScheduledBackup, BackupOfEmptiedVolume, SnapshotExpired,
+    FileRestore, DumpRestore, RestoreOfEmptiedVolume, RestoreInNamespace,
+    Move, MoveByDrain, VolumeReset, StaleCopyRemoved, VolumeRemoved, StandaloneMount,
+    Update, Rollback, CanaryPromoted, CanaryRolledBack, Drain, Rebalance, ScaledUp, ScaledDown, Idle, Activated,
+    ImageCopied, ImagePruned, SecretRemoved, ConfigRemoved, NetworkRemoved, RemovalRefused,
+    ResumedWithoutManagers, ClusterRestored, RestoredStateHadOldCopy,
+}

@@ -1,0 +1,60 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+/// <summary>Counts and traces the operations that the state shows.</summary>
+internal sealed class EffectObserver(DataScenario scenario)
+{
+    public void Committed(StateSnapshot before, StateSnapshot after)
+    {
+        Trace(before, after);
+        var moves = StateChanges.Updated(before.All(StoredKinds.VolumeMoves), after.All(StoredKinds.VolumeMoves));
+        foreach (var (old, move) in moves)
+            if (!old.IsOver && move.Phase == VolumeMovePhase.Completed)
+                scenario.Count(move.Drain.Length > 0 ? Effect.MoveByDrain : Effect.Move);
+        foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
+            if (old.Desired == TaskState.Running && task is { Desired: TaskState.Shutdown, Eviction.Gentle: true })
+                scenario.Count(task.Eviction.Drains ? Effect.Drain : Effect.Rebalance);
+        foreach (var (old, service) in StateChanges.Updated(before.Services, after.Services))
+            CountUpdate(old.UpdateStatus, service.UpdateStatus);
+        foreach (var service in after.Services.Values)
+            if (ReferenceEquals(before.Service(service.Id), service))
+                CountScaling(before.ReplicasOf(service), after.ReplicasOf(service));
+    }
+
+    private void CountUpdate(UpdateStatus? old, UpdateStatus? status)
+    {
+        if (status is null || old?.State == status.State)
+            return;
+        var isCanary = status.Message.Contains("canary", StringComparison.Ordinal);
+        if (status.State == UpdateState.Completed)
+            scenario.Count(isCanary ? Effect.CanaryPromoted : Effect.Update);
+        if (status.State == UpdateState.RollbackCompleted)
+            scenario.Count(isCanary ? Effect.CanaryRolledBack : Effect.Rollback);
+    }
+
+    private void CountScaling(ulong from, ulong to)
+    {
+        if (to > from)
+            scenario.Count(from == 0 ? Effect.Activated : Effect.ScaledUp);
+        if (to < from)
+            scenario.Count(to == 0 ? Effect.Idle : Effect.ScaledDown);
+    }
+
+    private void Trace(StateSnapshot before, StateSnapshot after)
+    {
+        var cluster = scenario.Cluster;
+        foreach (var copy in StateChanges.Written(before.Volumes, after.Volumes))
+            cluster.Trace(() => $"copy {copy.Key}: {(copy.IsStale ? "stale" : "current")}, id {copy.Id}, "
+                + $"generation {copy.Generation} {copy.Hold?.Reason} {copy.Removal} {copy.Warning}");
+        foreach (var copy in StateChanges.Deleted(before.Volumes, after.Volumes))
+            cluster.Trace(() => $"copy {copy.Key} is forgotten");
+        foreach (var run in StateChanges.Written(before.All(StoredKinds.BackupRuns), after.All(StoredKinds.BackupRuns)))
+            cluster.Trace(() => $"{(run.IsRestore ? "restore" : "backup")} {run.Id[..6]} of {run.Subject}: "
+                + $"{run.Phase} {run.Snapshot} {run.Waiting} {run.Error} {run.Warning}");
+        var moves = StateChanges.Written(before.All(StoredKinds.VolumeMoves), after.All(StoredKinds.VolumeMoves));
+        foreach (var move in moves)
+            cluster.Trace(() => $"move of {string.Join(' ', move.Volumes)} to {move.Target}: "
+                + $"{move.Phase} {move.Message}");
+    }
+}

@@ -1,0 +1,72 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+/// <summary>Nothing is removed that a service needs, whether or not one of its tasks runs.</summary>
+internal sealed class InUseChecker(DataScenario scenario)
+{
+    private const string Rule = "nothing in use is removed";
+
+    /// <summary>By <see cref="Volume.Removal"/>.</summary>
+    private readonly Dictionary<string, StateSnapshot> _decidedOn = new(StringComparer.Ordinal);
+
+    public void Proposed(StateSnapshot state, Transaction transaction)
+    {
+        foreach (var change in transaction.Changes)
+            if (change.Value is Volume { Removal.Length: > 0 } copy)
+                _decidedOn.TryAdd(copy.Removal, state);
+    }
+
+    public void Committed(StateSnapshot before, StateSnapshot after)
+    {
+        foreach (var secret in StateChanges.Deleted(before.Secrets, after.Secrets))
+        {
+            RequireUnused($"secret {secret.Name}", spec => Names(spec.Template.Container.Secrets, secret));
+            scenario.Count(Effect.SecretRemoved);
+        }
+        foreach (var config in StateChanges.Deleted(before.Configs, after.Configs))
+        {
+            RequireUnused($"config {config.Name}", spec => Names(spec.Template.Container.Configs, config));
+            scenario.Count(Effect.ConfigRemoved);
+        }
+        foreach (var network in StateChanges.Deleted(before.Networks, after.Networks))
+        {
+            RequireUnused(
+                $"network {network.Spec.Name}", spec => spec.Template.Networks.Any(one => one.Network == network.Key));
+            scenario.Count(Effect.NetworkRemoved);
+        }
+        // A service that is created during the request counts as later: it gets a new volume.
+        foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
+            if (old.IsActive && copy.Removal.Length > 0)
+                RequireUnused($"volume {copy.Name}", spec => Specs.VolumesOf(spec).Contains(copy.Name)
+                    && _decidedOn[copy.Removal].In(spec.Namespace).ServiceNamed(spec.Name) is not null);
+    }
+
+    public void ImageRemoved(string image)
+    {
+        var user = scenario.State.Revisions.Values.FirstOrDefault(kept => kept.Spec.Template.Container.Image == image);
+        SafetyViolation.Unless(user is null, Rule, () => $"revision {user!.Key} needs image {image}");
+        scenario.Count(Effect.ImagePruned);
+    }
+
+    private static bool Names(ImmutableArray<FileReference> files, TaskFile file) =>
+        files.Any(one => one.Id == file.Id);
+
+    private void RequireUnused(string subject, Func<ServiceSpec, bool> needs)
+    {
+        var user = scenario.State.Services.Values.SelectMany(NeededSpecs).FirstOrDefault(needs);
+        SafetyViolation.Unless(user is null, Rule, () => $"service {user!.Name} needs {subject}");
+    }
+
+    private IEnumerable<ServiceSpec> NeededSpecs(Service service)
+    {
+        var state = scenario.State;
+        yield return service.Spec;
+        if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } fallback })
+            yield return state.Revision(service.Id, fallback)!.Spec;
+        foreach (var task in state.TasksOf(service.Id).Values)
+            if (task.Desired <= TaskState.Complete && task.Status.State <= TaskState.Running)
+                yield return state.SpecOf(task);
+    }
+}

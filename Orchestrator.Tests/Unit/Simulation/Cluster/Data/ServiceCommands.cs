@@ -1,0 +1,78 @@
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Secrets;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+/// <summary>What a team does with its services, and with their images, secrets, configs and networks.</summary>
+/// <param name="space">as stored</param>
+internal sealed class ServiceCommands(DataScenario scenario, string space)
+{
+    private static readonly CancellationToken None = CancellationToken.None;
+
+    private int _lastName;
+
+    private StateSnapshot State => scenario.State.In(space);
+
+    /// <summary>Deploys a service with a new secret, config and network. The previous ones become unused.</summary>
+    public void Deploy(string name, string image) => scenario.Api.Send(space, $"deploy {name} {image}", async manager =>
+    {
+        var fresh = $"{name}{++_lastName}";
+        var secret = await CreateFileAsync(manager, FileKind.Secret, fresh);
+        var config = await CreateFileAsync(manager, FileKind.Config, fresh);
+        await NetworkWrites.CreateAsync(manager, new NetworkSpec { Name = fresh }, None);
+        var old = manager.State.ServiceNamed(name);
+        var spec = old?.Spec ?? Specs.New(name, scenario);
+        var container = spec.Template.Container with { Image = image, Secrets = [secret], Configs = [config] };
+        spec = spec with
+        {
+            Template = spec.Template with { Container = container, Networks = [new() { Network = fresh }] },
+        };
+        if (old is null)
+            await ServiceWrites.CreateAsync(manager, spec, "", None);
+        else
+            await ServiceWrites.UpdateAsync(manager, new(name, old.Meta.Version), spec, _ => "", None);
+    });
+
+    /// <summary>Pushes a new version of the image to one node, and deploys it by its tag.</summary>
+    public void PushAndDeploy(string name, string kind) => scenario.Api.Write(space, $"image push {kind}", manager =>
+    {
+        var (tag, host) = ($"{kind}-pushed:1", scenario.Any(scenario.Cluster.Hosts));
+        var digest = PushedReference.DigestOf(BitConverter.GetBytes(scenario.Cluster.Random.NextInt64()));
+        if (host.Agent is null || !PushedReference.TryParse($"{tag}@{digest}", out var image))
+            return [];
+        host.Storage!.Import(ImageCatalog.ImportRequest(manager.State, image, scenario.Now.ToUnixTimeMilliseconds()));
+        scenario.Cluster.After(TimeSpan.FromSeconds(2), () => Deploy(name, tag));
+        return [];
+    });
+
+    public void RollBack(Service service) => scenario.Api.Send(space, $"service rollback {service.Spec.Name}",
+        manager => ServiceWrites.RollBackAsync(manager, new(service.Key, service.Meta.Version), null, None));
+
+    public void Remove(string name) =>
+        scenario.Api.Send(space, $"service rm {name}", manager => ServiceWrites.RemoveAsync(manager, name, None));
+
+    public void CreateRepositorySecret() => scenario.Api.Send(
+        space, "secret create", manager => CreateFileAsync(manager, FileKind.Secret, Specs.RepositorySecret));
+
+    /// <summary>Tries to remove everything, and relies on the refusals.</summary>
+    public void CleanUp()
+    {
+        var kind = scenario.Any([FileKind.Secret, FileKind.Config]);
+        foreach (var file in kind.All(State))
+            scenario.Api.Send(space, $"{kind.Name} rm {file.Name}",
+                manager => TaskFileWrites.RemoveAsync(manager, kind, file.Name, None));
+        scenario.Api.Send(space, "network prune", manager => NetworkWrites.PruneAsync(manager, _ => true, None));
+    }
+
+    private static async Task<FileReference> CreateFileAsync(ManagerContext manager, FileKind kind, string name)
+    {
+        var file = kind.New(new FileId(manager.Ids.Next()), name) with { Data = "content"u8.ToArray() };
+        await TaskFileWrites.CreateAsync(manager, kind, file, None);
+        return new FileReference { Id = file.Id, Name = name, Target = $"/{kind.Name}" };
+    }
+}

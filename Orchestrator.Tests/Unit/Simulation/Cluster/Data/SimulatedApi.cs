@@ -1,0 +1,88 @@
+using System.Runtime.ExceptionServices;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+/// <summary>
+/// Runs the API's write functions on a simulated manager. They await only proposals, whose continuations run inside
+/// the event that delivers the result, so a seed stays deterministic.
+/// </summary>
+internal sealed class SimulatedApi(DataScenario scenario)
+{
+    /// <summary>Drops the request if the manager could not pass a read barrier.</summary>
+    /// <param name="space">as stored</param>
+    /// <param name="command">for the trace</param>
+    public void Send(string space, string command, Func<ManagerContext, Task> request)
+    {
+        var cluster = scenario.Cluster;
+        if (cluster.World.Leader() is null || cluster.AnyManager() is not { State.Cluster: not null } manager
+            || manager.State.Index < scenario.State.Index)
+            return;
+        cluster.Trace(() => $"$ {command}{Namespaces.Flag(space)}");
+        var proposer = new Proposer(manager);
+        var context = new ManagerContext(manager.Store, proposer, null!, null!, manager.Clock, cluster.Ids)
+        {
+            Stats = null!, Streams = null!,
+        };
+        var http = new DefaultHttpContext { User = Caller.Local.In(Namespaces.FromStored(space)) };
+        proposer.Follow(RunAsync(command, () => request(context.For(http))));
+    }
+
+    /// <inheritdoc cref="Send"/>
+    public void Write(string space, string command, Func<ManagerContext, IEnumerable<Change>> decide) =>
+        Send(space, command, manager => manager.UntilAcceptedAsync(_ => decide(manager), CancellationToken.None));
+
+    private async Task RunAsync(string command, Func<Task> request)
+    {
+        try
+        {
+            await request();
+        }
+        catch (Exception e) when (e is ApiException or ProposalException or BackupRunException)
+        {
+            scenario.Cluster.Trace(() => $"{command}: {e.Message}");
+            if (e is ApiException { Code: ErrorCodes.InUse } && command.Contains(" rm ", StringComparison.Ordinal))
+                scenario.Count(Effect.RemovalRefused);
+        }
+    }
+
+    /// <summary>Serves one request, and throws its unexpected exceptions into the simulation.</summary>
+    private sealed class Proposer(Manager manager) : IProposer
+    {
+        private Task _request = Task.CompletedTask;
+        private bool _isProposing;
+
+        public void Follow(Task request)
+        {
+            _request = request;
+            if (request.Exception is { } failure)
+                ExceptionDispatchInfo.Throw(failure.GetBaseException());
+            Invariant.Require(request.IsCompleted || _isProposing, "a simulated request awaits only its proposals");
+        }
+
+        public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
+        {
+            var result = new TaskCompletionSource<Applied>();
+            _isProposing = true;
+            manager.Propose(RecordSerializer.Deserialize<Transaction>(command), fence: 0, applied =>
+            {
+                _isProposing = false;
+                if (applied is { } known)
+                    result.SetResult(known);
+                else
+                    result.SetException(new ProposalException(ProposalFailure.NoLeader, "the result is unknown"));
+                Follow(_request);
+            });
+            return new(result.Task);
+        }
+
+        public ValueTask ReadBarrierAsync(CancellationToken ct) => ValueTask.CompletedTask;
+    }
+}

@@ -1,0 +1,132 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+/// <summary>
+/// A volume's name means its current copy: every container finds all acknowledged writes, and their last copy is never
+/// deleted. Only a user's reset, removal or restore changes what a name must contain.
+/// </summary>
+internal sealed class WriteChecker(DataScenario scenario)
+{
+    private const string Rule = "a volume's name means its current copy";
+
+    /// <summary>By name; without the volumes that may be empty.</summary>
+    private readonly Dictionary<string, Content> _expected = new(StringComparer.Ordinal);
+
+    /// <summary>Tasks that are stopping or on a lost node continue on the copy that a user has given up.</summary>
+    private readonly HashSet<(TaskId Task, string Name)> _abandoned = [];
+
+    /// <summary>The versions of rows on which a user's reset or removal was decided.</summary>
+    private readonly HashSet<(string Key, ulong Version)> _discarded = [];
+
+    /// <summary>Names that were reset, removed or restored, and not written to since.</summary>
+    private readonly HashSet<string> _replaced = new(StringComparer.Ordinal);
+
+    /// <summary>Names whose reset, removal or restore may not hold. The next write decides.</summary>
+    private readonly HashSet<string> _undecided = new(StringComparer.Ordinal);
+
+    private long _lastNumber;
+
+    public Content NewContent() => new(++_lastNumber, LastWrite: 0);
+
+    public Content? ExpectedIn(string name) => _expected.GetValueOrDefault(name);
+
+    public bool MayBeEmpty(string name) => ExpectedIn(name) is null || _undecided.Contains(name);
+
+    /// <summary>One write to all volumes of the container, like a transaction of a database.</summary>
+    public void Write(Container container, DiskVolume[] volumes)
+    {
+        var number = ++_lastNumber;
+        foreach (var volume in volumes)
+            Import(container, volume, volume.Content with { LastWrite = number });
+    }
+
+    public void Import(Container container, DiskVolume volume, Content content)
+    {
+        if (!_abandoned.Contains((container.TaskId, volume.Name)))
+        {
+            RequireCurrent(container.Assignment.TaskName, volume.Name, volume);
+            _expected[volume.Name] = content;
+            _replaced.Remove(volume.Name);
+            _undecided.Remove(volume.Name);
+        }
+        volume.Content = content;
+    }
+
+    /// <param name="mounted">null for a volume that the engine would create</param>
+    public void RequireCurrent(string user, string name, DiskVolume? mounted) => SafetyViolation.Unless(
+        (mounted?.Content.LastWrite ?? 0) == (ExpectedIn(name)?.LastWrite ?? 0) || _undecided.Contains(name), Rule,
+        () => $"{user} mounts {mounted?.ToString() ?? "a new volume"}, but {name} has "
+            + (ExpectedIn(name)?.ToString() ?? "been emptied"));
+
+    public void Deleted(DiskVolume volume)
+    {
+        scenario.Cluster.Trace(() => $"{volume} is deleted");
+        if (ExpectedIn(volume.Name) is not { } expected || _undecided.Contains(volume.Name))
+            return;
+        var remaining = scenario.Cluster.Hosts.SelectMany(host => host.Storage!.Volumes.Values);
+        SafetyViolation.Unless(
+            remaining.Any(other => other.Content == expected), "the newest copy is not deleted", () => $"{volume}");
+        scenario.Count(Effect.StaleCopyRemoved);
+    }
+
+    /// <summary>Records that a user wants these changes to discard a volume's data.</summary>
+    public Change[] Discarding(IEnumerable<Change> changes)
+    {
+        Change[] all = [.. changes];
+        _discarded.UnionWith(all.Select(change => (change.Key, change.BasedOn)));
+        return all;
+    }
+
+    public void Committed(StateSnapshot before, StateSnapshot after)
+    {
+        // Restored managers cannot learn of a volume whose node is down, so its name starts empty.
+        foreach (var copy in StateChanges.Written(before.Volumes, after.Volumes))
+            if (!copy.IsCreated && !before.Volumes.Values.Any(row => row.IsActive && row.Name == copy.Name)
+                && before.Nodes.Values.Any(node => HidesData(node, copy.Name)))
+                Replace(before, copy.Name, content: null);
+        foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
+        {
+            if (old.Removal.Length > 0 && copy.IsActive)
+                _undecided.Add(copy.Name); // the node has refused the removal
+            if (!old.IsActive || copy.IsActive || !_discarded.Contains((old.Key, old.Meta.Version)))
+                continue;
+            scenario.Count(copy.IsStale ? Effect.VolumeReset : Effect.VolumeRemoved);
+            Replace(before, copy.Name, content: null);
+            // A removal covers the copies that the managers know. Another one may be found later.
+            if (!copy.IsStale && scenario.Cluster.Hosts.Any(host => HasUnknownCopy(after, host, copy.Name)))
+                _undecided.Add(copy.Name);
+        }
+    }
+
+    /// <param name="content">null for an empty volume</param>
+    public void Replace(StateSnapshot before, string name, Content? content)
+    {
+        _replaced.Add(name);
+        _expected.Remove(name);
+        if (content is not null)
+            _expected.Add(name, content);
+        var placed = before.Tasks.Values.Where(task => task.NodeId is not null).Select(task => task.Id)
+            .Concat(scenario.Cluster.Hosts.SelectMany(host => host.Runtime.Containers).Select(one => one.TaskId));
+        _abandoned.UnionWith(placed.Where(task => !IsServing(before.Task(task))).Select(task => (task, name)));
+
+        bool IsServing(ServiceTask? task) => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running }
+            && !before.Node(task.NodeId!.Value)!.IsDown;
+    }
+
+    public void ManagersReplaced()
+    {
+        _undecided.UnionWith(_replaced);
+        _discarded.Clear();
+        var running = scenario.Cluster.Hosts.SelectMany(host => host.Runtime.Running).ToLookup(one => one.TaskId);
+        _abandoned.RemoveWhere(entry => !running.Contains(entry.Task));
+    }
+
+    private static bool HasUnknownCopy(StateSnapshot state, Host host, string name) =>
+        host.Storage!.Volumes.Values.Any(volume => volume.Name == name && volume.Entry.Identity is { IsStale: false }
+            && state.VolumesOn(host.Id).All(row => row.EngineName != volume.Entry.Name));
+
+    private bool HidesData(Node node, string name) => node is { IsDown: true, Description.Volumes.IsFromBackup: true }
+        && scenario.HostOf(node.Id).Storage!.Volumes.Values.Any(volume => volume.Content == ExpectedIn(name));
+}

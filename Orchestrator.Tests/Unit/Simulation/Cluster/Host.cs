@@ -1,0 +1,66 @@
+using Orchestrator.NodeAgent;
+using Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>A host that runs tasks: its containers, what its agent has on disk, and one life of the agent after the other.</summary>
+internal sealed class Host
+{
+    private readonly SimulatedCluster _cluster;
+
+    public Host(SimulatedCluster cluster, int number)
+    {
+        _cluster = cluster;
+        Id = new NodeId($"host-{number:00}");
+        Clock = new HostClock(cluster.Time);
+        Runtime = new SimulatedRuntime(cluster, this);
+    }
+
+    public NodeId Id { get; }
+
+    public HostClock Clock { get; }
+
+    public SimulatedRuntime Runtime { get; }
+
+    /// <summary>As it was saved last.</summary>
+    public AgentState Disk { get; set; } = new();
+
+    /// <summary>Null while it is down.</summary>
+    public AgentLife? Agent { get; private set; }
+
+    /// <summary>Null unless the scenario models volumes and images.</summary>
+    public HostStorage? Storage { get; set; }
+
+    public NodeDescription Description => Storage?.AddTo(BasicDescription) ?? BasicDescription;
+
+    private NodeDescription BasicDescription => new()
+    {
+        Hostname = Id.Value,
+        Platform = new Platform { Os = "linux", Architecture = "x86_64" },
+        Resources = new NodeResources { NanoCpus = 8_000_000_000, MemoryBytes = Memory },
+        Abilities = (_cluster.Usage.IsEnabled ? AgentAbilities.UsageReports : AgentAbilities.None)
+            | (_cluster.HasNamespaces ? AgentAbilities.Teams : AgentAbilities.None),
+        Networking = _cluster.HasNamespaces ? new() : null,
+    };
+
+    /// <summary>Bytes.</summary>
+    public static long Memory => 4L << 30;
+
+    public void Start()
+    {
+        if (Agent is not null)
+            return;
+        _cluster.Trace(() => $"{Id}: the agent starts");
+        Agent = new AgentLife(_cluster, this);
+    }
+
+    /// <summary>As by SIGKILL: its tasks go on.</summary>
+    public void Kill()
+    {
+        if (Agent is not { } agent)
+            return;
+        _cluster.Trace(() => $"{Id}: the agent is killed");
+        Agent = null;
+        agent.Die();
+    }
+}

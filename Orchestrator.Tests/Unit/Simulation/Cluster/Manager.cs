@@ -1,0 +1,140 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>One life of a manager: what it proposes, and its office while it leads.</summary>
+internal sealed class Manager
+{
+    private static readonly RaftNodeOptions Options = new()
+    {
+        Directory = "-",
+        Node = "-",
+        Tick = TimeSpan.FromSeconds((double)Timeline.Tick / HostClock.Second),
+        Heartbeat = TimeSpan.FromSeconds((double)World.HeartbeatTicks * Timeline.Tick / HostClock.Second),
+        Election = TimeSpan.FromSeconds((double)World.ElectionTicks * Timeline.Tick / HostClock.Second),
+    };
+
+    private readonly SimulatedCluster _cluster;
+    private readonly MemberProcess _process;
+    private readonly LeadershipKeeper _leadership = new();
+    private readonly OutstandingProposals _proposals;
+    private readonly List<(Proposal Proposal, Action<Applied?> Answer)> _waiting = [];
+    private (MemberId Leader, ulong Term) _leader;
+
+    public Manager(SimulatedCluster cluster, MemberProcess process)
+    {
+        (_cluster, _process) = (cluster, process);
+        Clock = cluster.ClockOf(process.Member.Id);
+        _proposals = new OutstandingProposals(Options, cluster.Ids.NextNumber(), process.Member.Disk.Snapshot.Position.Index);
+        KeepTicking();
+    }
+
+    public MemberId Id => _process.Member.Id;
+
+    public string Address => AddressOf(Id);
+
+    public bool IsAlive => _process.IsAlive;
+
+    public StateSnapshot State => Store.Current;
+
+    public StateStore Store => ((ReplicatedStore)_process.Applies.Machine).Store;
+
+    public HostClock Clock { get; }
+
+    /// <summary>Null while it does not lead, as far as it knows.</summary>
+    public Office? Office { get; private set; }
+
+    /// <summary>Who leads, as far as it knows; empty when it does not.</summary>
+    public string Leader => _process.Core.Leader is { IsNone: false } leader && leader != Id ? AddressOf(leader) : "";
+
+    public static string AddressOf(MemberId id) => $"manager-{id}";
+
+    /// <param name="fence">the only term in which it may count; 0: any</param>
+    /// <param name="answer">is told what became of it; null: nobody knows</param>
+    public void Propose(Transaction transaction, ulong fence, Action<Applied?> answer)
+    {
+        foreach (var observer in _cluster.ProposalObservers)
+            observer(State, transaction);
+        var command = RecordSerializer.Serialize(transaction with { Format = Formats.Of(transaction) });
+        var proposal = new Proposal(command, fence, CancellationToken.None);
+        _waiting.Add((proposal, answer));
+        _cluster.Time.After(0, () => _process.Input(() => _proposals.Take(proposal, _process.Core, _process.Ticks)));
+    }
+
+    /// <summary>An entry has come out of the log.</summary>
+    public void Applied(LogEntry entry)
+    {
+        EndLostOffice();
+        _leadership.Begin(entry, _process.Core);
+        if (_leadership.Current is { } held && Office is null)
+            Office = new Office(_cluster, this, held.Term);
+        if (((ReplicatedStore)_process.Applies.Machine).Answer is { } answer)
+            _proposals.Complete(answer);
+        AnswerSoon();
+        Office?.Look();
+    }
+
+    public void Refused(ulong ticket)
+    {
+        _proposals.Refuse(ticket, ProposeResult.NoLeader);
+        AnswerSoon();
+    }
+
+    /// <summary>Now, or when it goes on after a pause.</summary>
+    public void Do(Action action) => _process.Input(() =>
+    {
+        EndLostOffice();
+        action();
+    });
+
+    private void EndLostOffice()
+    {
+        _leadership.Check(_process.Core);
+        if (Office is { } office && _leadership.Current is null)
+        {
+            Office = null;
+            office.End();
+        }
+    }
+
+    private void KeepTicking() => _cluster.Time.After(Timeline.Tick, () =>
+    {
+        if (!IsAlive)
+        {
+            Office?.End();
+            return;
+        }
+        if (!_proposals.IsEmpty && !_process.IsPaused)
+            Do(Tick);
+        KeepTicking();
+    });
+
+    private void Tick()
+    {
+        var core = _process.Core;
+        if (_leader != (core.Leader, core.Term))
+            _proposals.ParkAll();
+        _leader = (core.Leader, core.Term);
+        _proposals.Tick(_process.Ticks, core.Role == RaftRole.Leader);
+        _proposals.SendParked(core, _process.Ticks);
+        AnswerSoon();
+    }
+
+    private void AnswerSoon()
+    {
+        if (_waiting.Exists(one => one.Proposal.Outcome.IsCompleted))
+            _cluster.Time.After(1, () => Do(Answer));
+    }
+
+    private void Answer()
+    {
+        var done = _waiting.FindAll(one => one.Proposal.Outcome.IsCompleted);
+        _waiting.RemoveAll(one => one.Proposal.Outcome.IsCompleted);
+        foreach (var (proposal, answer) in done)
+            answer(proposal.Outcome.IsCompletedSuccessfully ? proposal.Outcome.Result : null);
+    }
+}

@@ -1,0 +1,50 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Sessions;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>Writes what agents report: what comes while one batch is under way is the next.</summary>
+internal sealed class Reports(Office office)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    private readonly List<(Session Session, AgentStatusReport Report)> _waiting = [];
+    private bool _isWriting;
+
+    public void Add(Session session, AgentStatusReport report)
+    {
+        _waiting.Add((session, report));
+        if (!_isWriting)
+            WriteNext();
+    }
+
+    private void WriteNext()
+    {
+        _isWriting = _waiting.Count > 0;
+        if (!_isWriting)
+            return;
+        var batch = _waiting.ToArray();
+        _waiting.Clear();
+        Write(batch);
+    }
+
+    private void Write((Session Session, AgentStatusReport Report)[] batch)
+    {
+        var statuses = batch.SelectMany(one => one.Report.Updates.Select(update => new ReportedStatus(one.Session.Node, update)));
+        var changes = StatusDecision.Decide(office.State, statuses, office.Now);
+        if (changes.IsEmpty)
+        {
+            foreach (var (session, report) in batch)
+                session.Confirm(report.Number);
+            WriteNext();
+            return;
+        }
+        office.Propose(new Transaction { Changes = changes }, applied =>
+        {
+            if (applied is null)
+                office.After(Pause, () => Write(batch));
+            else
+                Write(batch);
+        });
+    }
+}

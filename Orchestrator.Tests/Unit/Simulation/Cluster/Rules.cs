@@ -1,0 +1,209 @@
+using Orchestrator.Control.Store;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.Raft;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>What must hold at every moment, seen by somebody who sees all hosts and the newest state that any manager has.</summary>
+internal sealed class Rules(SimulatedCluster cluster)
+{
+    /// <summary>Units of silence from which a node may be thought lost.</summary>
+    private static readonly long Long = HostClock.Units(Defaults.HeartbeatPeriod * (Defaults.HeartbeatGrace - 1));
+
+    /// <summary>Units for which the managers may try to write something.</summary>
+    private static readonly long Writing = HostClock.Units(new RaftNodeOptions { Directory = "", Node = "" }.ProposalTimeout);
+
+    private readonly Dictionary<ulong, Manager> _leaders = [];
+    private readonly Dictionary<string, ServiceTask> _known = new(StringComparer.Ordinal);
+
+    /// <summary>Tasks whose node was once thought lost: others may have taken their slots while they went on.</summary>
+    private readonly HashSet<string> _doubted = new(StringComparer.Ordinal);
+
+    /// <summary>Tasks that were to run elsewhere, as soon as others ran for them.</summary>
+    private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
+
+    private readonly Dictionary<string, Silence> _silences = new(StringComparer.Ordinal);
+
+    /// <summary>The volume on which each slot has written. Nobody here resets a volume or allows failover.</summary>
+    private readonly Dictionary<(string Service, int Slot), (NodeId Host, string Volume)> _data = [];
+
+    /// <summary>Tasks that lost managers may have told to stop, although the restored state wants them.</summary>
+    private readonly HashSet<string> _ofLostLog = new(StringComparer.Ordinal);
+
+    private ulong _seen;
+
+    /// <summary>All that is committed and applied somewhere.</summary>
+    public StateSnapshot State { get; private set; } = StateSnapshot.Empty;
+
+    public void Leads(Manager manager, ulong term)
+    {
+        cluster.Trace(() => $"{manager.Address} leads in term {term}");
+        Require(_leaders.TryAdd(term, manager), "one leader acts in a term", () => $"{manager.Address} in term {term}");
+    }
+
+    /// <summary>The next managers start from a backup, so they may fill the slot of any task that runs now.</summary>
+    public void ForgetLog()
+    {
+        (State, _seen) = (StateSnapshot.Empty, 0);
+        _leaders.Clear();
+        _doubted.UnionWith(_known.Keys);
+        _ofLostLog.UnionWith(_known.Keys);
+    }
+
+    /// <summary>The newest leader has heard of the node.</summary>
+    public void Heard(NodeId node, ulong term)
+    {
+        if (_leaders.Keys.Max() != term)
+            return;
+        var (heardAt, spokeAgainAt) = _silences.GetValueOrDefault(node.Value);
+        _silences[node.Value] = new Silence(cluster.Time.Now, cluster.Time.Now - heardAt >= Long ? cluster.Time.Now : spokeAgainAt);
+    }
+
+    /// <summary>The manager has applied this entry, as others have or will.</summary>
+    public void Applied(Manager manager, ulong index)
+    {
+        if (index != _seen + 1)
+            return;
+        _seen = index;
+        if (manager.Store.ChangeSince(State.Index) is not { } change)
+            return;
+        var before = State;
+        State = change.Snapshot;
+        foreach (var observer in cluster.Observers)
+            observer(before, State);
+        foreach (var key in change.Keys ?? AllKeys(before).Union(AllKeys(State)))
+            if (key.Table == Table.Tasks)
+                Check(before, before.Tasks.GetValueOrDefault(key.Key), State.Tasks.GetValueOrDefault(key.Key));
+            else if (key.Table == Table.Nodes)
+                Check(before.Nodes.GetValueOrDefault(key.Key), State.Nodes[key.Key]);
+            else if (key.Table == Table.Services)
+                Note(State.Services.GetValueOrDefault(key.Key), key.Key);
+    }
+
+    public void Started(Host host, Container container)
+    {
+        var task = _known[container.TaskId.Value];
+        RequireSingleWriter(task, container);
+        if (host.Storage is null)
+            RequireOwnData(host, task, container.Assignment);
+        var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
+            .Where(other => other != container && !_doubted.Contains(other.TaskId.Value)
+                && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.Place == task.Place)
+            .Select(other => _known[other.TaskId.Value]).ToArray();
+        Require(beside.Length == 0 || _doubted.Contains(task.Key) || (beside.Length == 1 && MayOverlap(beside[0])),
+            "a slot runs no more than its update order allows",
+            () => $"{Show(task)} starts beside {string.Join(" and ", beside.Select(Show))}");
+        var memory = host.Runtime.Running.Sum(running =>
+            running.Assignment.Template.Resources?.Reservations?.MemoryBytes ?? 0);
+        Require(memory <= Host.Memory, "no host runs more than it can", () => $"{host.Id} runs {memory} bytes with {Show(task)}");
+    }
+
+    /// <summary>An agent stops a container.</summary>
+    public void Stops(Host host, Container container)
+    {
+        if (_ofLostLog.Contains(container.TaskId.Value))
+            return;
+        var task = State.Tasks.GetValueOrDefault(container.TaskId.Value);
+        Require(task is null || task.Desired > TaskState.Complete || task.Status.State.IsTerminal()
+                || task.Suspension is not null || task.Status.Suspension?.Phase == SuspensionPhase.Stopping
+                || container.Health == ContainerHealth.Unhealthy, "only what is to stop is stopped",
+            () => $"{host.Id} stops {Show(task!)}");
+    }
+
+    /// <summary>
+    /// The predecessor has the same slot in a service of the same name, which may have been removed and created again. A start that
+    /// was allowed while the predecessor's node was down cannot be recalled in time when that node returns.
+    /// </summary>
+    private void RequireSingleWriter(ServiceTask task, Container container)
+    {
+        if (container.Assignment.Template.Container.Mounts.All(mount => mount.ReadOnly) || _doubted.Contains(task.Key)
+            || State.SpecOf(task).Update?.Order == UpdateOrder.StartFirst)
+            return;
+        var predecessor = cluster.Hosts.SelectMany(host => host.Runtime.Running)
+            .Where(other => other != container && other.Assignment.ServiceName == container.Assignment.ServiceName)
+            .Where(other => other.Assignment.Namespace == container.Assignment.Namespace)
+            .Select(other => _known[other.TaskId.Value])
+            .FirstOrDefault(other => other.Place == task.Place && (other.NodeId == task.NodeId || !_doubted.Contains(other.Key)));
+        Require(predecessor is null, "no second writer", () => $"{Show(task)} starts beside {Show(predecessor!)}");
+    }
+
+    private void RequireOwnData(Host host, ServiceTask task, Assignment assignment)
+    {
+        if (task.OnlyNode is not null || assignment.Template.Container.Mounts is not [{ Type: MountType.Volume } mount])
+            return;
+        var (slot, used) = ((assignment.ServiceName, task.Slot), (host.Id, mount.Source));
+        Require(_data.TryAdd(slot, used) || _data[slot] == used, "no task starts on an empty or stale volume",
+            () => $"{Show(task)} starts on {used}, but its data is on {_data[slot]}");
+    }
+
+    private static void Require(bool holds, string rule, Func<string> because) => SafetyViolation.Unless(holds, rule, because);
+
+    private void Check(StateSnapshot before, ServiceTask? old, ServiceTask? now)
+    {
+        if (now is null)
+        {
+            cluster.Trace(() => $"{Show(old!)} is forgotten");
+            Require(old!.NodeId is null || old.Status.State.IsTerminal(), "no task is forgotten before its end", () => Show(old));
+            Require(_doubted.Contains(old.Key) || !IsRunning(old), "no task is forgotten while it runs", () => Show(old));
+            return;
+        }
+        _known[now.Key] = now;
+        if (now.Eviction is { Gentle: true })
+            _moved.Add(now.Key);
+        cluster.Trace(() => Show(now));
+        if (now.NodeId is { } node)
+            Require(State.UsageOf(node).MemoryBytes <= Host.Memory, "no node is promised more than it has",
+                () => $"{node} with {Show(now)}");
+        if (old is null)
+            return;
+        Require(now.Desired >= old.Desired, "desired states only grow", () => $"{Show(old)}, then {Show(now)}");
+        Require(now.Status.State == old.Status.State || (now.Status.State > old.Status.State && !old.Status.State.IsTerminal()),
+            "observed states only grow", () => $"{Show(old)}, then {Show(now)}");
+        Require(!UnexplainedStops.Is(before, old, State, now), "what runs well is stopped for a reason", () => Show(now));
+    }
+
+    private void Check(Node? old, Node now)
+    {
+        if (old?.Status.State == now.Status.State && old.Spec.Availability == now.Spec.Availability)
+            return;
+        cluster.Trace(() => $"{now.Id} is {now.Status.State} {now.Status.Message}, {now.Spec.Availability}");
+        if (now.Status.State != NodeState.Down || old is null || old.Status.State == NodeState.Down)
+            return;
+        // It may speak again while that is written, which takes long when the leader's disk hangs.
+        var (heardAt, spokeAgainAt) = _silences.GetValueOrDefault(now.Key);
+        Require(cluster.Time.Now - heardAt >= Long || cluster.Time.Now - spokeAgainAt < Writing, "only silent nodes are down",
+            () => $"{now.Id} was heard of {(double)(cluster.Time.Now - heardAt) / HostClock.Second} s ago");
+        foreach (var task in State.TasksOn(now.Id).Values.Where(task => !task.Status.State.IsTerminal()))
+            _doubted.Add(task.Key);
+    }
+
+    private static IEnumerable<ChangedKey> AllKeys(StateSnapshot state) =>
+        state.Tasks.Keys.Select(key => new ChangedKey(Table.Tasks, key))
+            .Concat(state.Nodes.Keys.Select(key => new ChangedKey(Table.Nodes, key)));
+
+    private void Note(Service? service, string id) => cluster.Trace(() => service is null
+        ? $"service {id} is removed"
+        : $"service {service.UniqueName}: {service.Spec.Mode.Kind} {service.Spec.Mode.Replicas} of "
+            + $"{service.Spec.Template.Container.Image}, revision "
+            + $"{service.Revision}, template {service.TemplateRevision}, {service.UpdateStatus?.State} {service.UpdateStatus?.Message}");
+
+    private bool IsRunning(ServiceTask task) =>
+        cluster.Hosts.Any(host => host.Runtime.Running.Any(container => container.TaskId == task.Id));
+
+    /// <summary>The two run together because the first is updated, or moved, in that order.</summary>
+    private bool MayOverlap(ServiceTask first) =>
+        (State.SpecOf(first).Update?.Order ?? (_moved.Contains(first.Key) ? UpdateOrder.StartFirst : UpdateOrder.StopFirst))
+            == UpdateOrder.StartFirst;
+
+    private string NameOf(ServiceTask task) =>
+        State.Service(task.ServiceId)?.UniqueName ?? task.ServiceId.Value;
+
+    private string Show(ServiceTask task) =>
+        $"task {task.Id.Value[..6]} {NameOf(task)}.{task.Run}/{task.Slot}{task.OnlyNode} revision {task.Revision} "
+        + $"{task.Desired}/{task.Status.State} on {task.NodeId} {task.Eviction?.Reason} {task.Status.Error} "
+        + $"{task.Suspension?.Reason} {task.Status.Suspension?.Phase}";
+
+    /// <param name="SpokeAgainAt">the end of the last silence that was long enough</param>
+    private readonly record struct Silence(long HeardAt, long SpokeAgainAt);
+}

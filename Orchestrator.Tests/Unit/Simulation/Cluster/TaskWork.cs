@@ -1,0 +1,120 @@
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
+
+/// <summary>Takes the steps of one task, one after the other.</summary>
+internal sealed class TaskWork
+{
+    private readonly SimulatedRuntime _runtime;
+    private readonly AgentLife _agent;
+    private Step.Call? _call;
+    private DateTimeOffset? _wakesAt;
+    private bool _goesSoon;
+    private bool _isHinted;
+
+    public TaskWork(SimulatedRuntime runtime, AgentLife agent, TaskAndContainer first)
+    {
+        (_runtime, _agent, View) = (runtime, agent, first);
+        GoSoon();
+    }
+
+    public TaskAndContainer View { get; private set; }
+
+    /// <summary>The managers' word, or that they have none.</summary>
+    public void Command(Func<TaskRecord, TaskRecord> change)
+    {
+        View = View with { Task = change(View.Task) };
+        _agent.SaveSoon();
+        if (_call is Step.Prepare && (View.Task.Dropped || View.Task.Assignment.Desired >= TaskState.Shutdown))
+        {
+            _call = null;
+            View = TaskProgress.GiveUp(View);
+        }
+        GoSoon();
+    }
+
+    public void Hint()
+    {
+        _isHinted = true;
+        GoSoon();
+    }
+
+    private void GoSoon()
+    {
+        if (_goesSoon)
+            return;
+        _goesSoon = true;
+        _agent.After(TimeSpan.Zero, () =>
+        {
+            _goesSoon = false;
+            Go();
+        });
+    }
+
+    private void Go()
+    {
+        while (_call is null)
+            switch (TaskStepper.Next(View.Task, View.Seen, _agent.Now))
+            {
+                case Step.Forget:
+                    _agent.Forget(View.Task.TaskId);
+                    return;
+                case Step.Report report:
+                    Update(TaskProgress.Took(View, report));
+                    break;
+                case Step.Call call:
+                    Make(call);
+                    break;
+                case Step.Wait wait when _isHinted && (wait.Until is null || wait.IsWatching):
+                    _isHinted = false;
+                    View = TaskProgress.GiveUp(View);
+                    break;
+                case Step.Wait wait:
+                    WakeAt(wait.Until);
+                    return;
+            }
+    }
+
+    private void Make(Step.Call call)
+    {
+        Update(TaskProgress.Begin(View, call));
+        _call = call;
+        _isHinted &= call is not Step.Inspect;
+        if (call is SuspendTask or RestartTask)
+            _agent.Save();
+        _runtime.Make(View.Task, call, (found, error) =>
+        {
+            // It may have been given up.
+            if (!ReferenceEquals(_call, call) || !_agent.IsAlive)
+                return;
+            _call = null;
+            Update(error is null
+                ? TaskProgress.Succeed(View, call, found)
+                : TaskProgress.Fail(View, call, error, new Moment(_agent.Now, 0)));
+            Go();
+        });
+    }
+
+    private void WakeAt(DateTimeOffset? until)
+    {
+        if (until is not { } at || _wakesAt <= at)
+            return;
+        _wakesAt = at;
+        _agent.After(at - _agent.Now, () =>
+        {
+            _wakesAt = null;
+            Go();
+        });
+    }
+
+    private void Update(TaskAndContainer next)
+    {
+        var before = View.Task;
+        View = next;
+        if (ReferenceEquals(before, next.Task))
+            return;
+        if (!ReferenceEquals(before.Status, next.Task.Status) && !next.Task.Dropped)
+            _agent.Tell(next.Task.TaskId, next.Task.Status);
+        _agent.SaveSoon();
+    }
+}

@@ -1,0 +1,33 @@
+using System.Buffers;
+using System.Security.Cryptography;
+
+namespace Orchestrator.Tests.Unit.Simulation;
+
+public sealed class DeterminismTests
+{
+    /// <summary>
+    /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
+    /// A wanted change of the format or of the decisions changes it; then put the new value here.
+    /// </summary>
+    private const string Fingerprint = "56ca4a4dc229010d3d87f8ce50bc8efb6fd36950b366fb891c206a06f109a641";
+
+    [Test]
+    public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()
+    {
+        var plane = new ControlPlane(seed: 42);
+        foreach (var name in new[] { "a", "b", "c" })
+            plane.AddNode(name);
+        var ids = Enumerable.Range(0, 5).Select(i => plane.AddService($"s{i}", i + 1)).ToArray();
+        plane.Converge();
+        plane.SetNodeState("b", NodeState.Down);
+        plane.Converge();
+        plane.Scale(ids[4], 1);
+        plane.Report(plane.Running(ids[2])[0], TaskState.Failed, "task: non-zero exit (1)");
+        plane.Converge();
+        var output = new ArrayBufferWriter<byte>();
+        plane.Store.CaptureSnapshot()(output);
+        foreach (var command in plane.Log)
+            output.Write(command);
+        Assert.That(Convert.ToHexStringLower(SHA256.HashData(output.WrittenSpan)), Is.EqualTo(Fingerprint));
+    }
+}

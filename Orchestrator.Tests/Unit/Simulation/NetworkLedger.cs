@@ -1,0 +1,44 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Tests.Unit.Simulation;
+
+/// <summary>Who has which address, port and number, by the rows alone, in the plainest words.</summary>
+internal static class NetworkLedger
+{
+    /// <summary>Nobody has what another has, all have what they need, and nothing is kept from others for nobody.</summary>
+    public static void AssertHolds(StateSnapshot state, int seed)
+    {
+        var claims = new List<string>();
+        foreach (var node in state.Nodes.Values.Where(node => node.Number > 0))
+            claims.Add($"node/{node.Number}");
+        foreach (var service in state.Services.Values)
+        {
+            claims.AddRange(service.Spec.Template.Networks.Select(attachment => $"network/{attachment.Network}/{service.Id}"));
+            claims.AddRange(service.IngressPorts.Select(port => $"port/{(int)port.Protocol}/{port.Published}"));
+            claims.AddRange(service.VirtualAddresses.SelectMany(ClaimsOf));
+        }
+        foreach (var container in state.Containers.Values)
+            claims.AddRange(ClaimsOf(container.Address));
+        foreach (var task in state.Tasks.Values.Where(task => task.NodeId is not null && task.Status.State.HoldsResources()))
+        {
+            Assert.That(task.Addresses.Select(address => address.Network), Is.EqualTo(state.NetworksOf(state.SpecOf(task)).Select(network => network.Id)),
+                $"seed {seed}: a task has an address on each of its networks");
+            claims.AddRange(task.Addresses.SelectMany(ClaimsOf));
+        }
+        claims.Sort(StringComparer.Ordinal);
+        Assert.That(claims, Is.Unique, $"seed {seed}");
+        Assert.That(state.Claims.Keys.Where(claim => !claim.StartsWith("source/", StringComparison.Ordinal)), Is.EqualTo(claims), $"seed {seed}");
+    }
+
+    /// <summary>All that are in use, IPv4 only.</summary>
+    public static IEnumerable<string> Addresses(StateSnapshot state) => state.Claims.Keys
+        .Where(claim => claim.StartsWith("network/", StringComparison.Ordinal) && claim.Contains('.', StringComparison.Ordinal))
+        .Select(claim => claim.Split('/')[2]);
+
+    private static IEnumerable<string> ClaimsOf(NetworkAddress address)
+    {
+        yield return $"network/{address.Network}/{address.Address}";
+        if (address.Address6.Length > 0)
+            yield return $"network/{address.Network}/{address.Address6}";
+    }
+}

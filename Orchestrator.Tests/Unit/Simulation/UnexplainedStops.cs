@@ -1,0 +1,30 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Tests.Unit.Simulation;
+
+/// <summary>
+/// What runs goes on, unless something newer takes its slot, or has done its work, or nobody wants the slot, or its reason is written
+/// at it.
+/// </summary>
+internal static class UnexplainedStops
+{
+    /// <summary>Tasks that ran well and are to stop since the state before, and nobody knows why.</summary>
+    public static IEnumerable<ServiceTask> Between(StateSnapshot before, StateSnapshot now) => now.Tasks.Values.Where(task =>
+        task.Desired > TaskState.Complete && before.Tasks.TryGetValue(task.Key, out var old) && Is(before, old, now, task));
+
+    /// <param name="old">the task as it was before</param>
+    public static bool Is(StateSnapshot before, ServiceTask old, StateSnapshot now, ServiceTask task) =>
+        task is { Desired: > TaskState.Complete, Eviction: null, Status.State: TaskState.Running or TaskState.Shutdown }
+        && old is { Desired: <= TaskState.Complete, Status.State: TaskState.Running }
+        && !NodeFitness.IsDrained(now, task) && !NodeFitness.IsLost(now, task)
+        && now.Service(task.ServiceId) is { } service && new UpToDate(now, service).Is(task)
+        && !IsOneTooMany(before, service)
+        && !now.TasksOf(service.Id).Values.Any(other => other.Id != task.Id && other.Place == task.Place
+            && (other.Desired <= TaskState.Complete || (task.Run > 0 && other.Status.State == TaskState.Complete)));
+
+    private static bool IsOneTooMany(StateSnapshot before, Service service) => service.Spec.Mode.Kind == ModeKind.Replicated
+        && before.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).Select(task => task.Place)
+            .Distinct().Count() > (int)before.ReplicasOf(service);
+}

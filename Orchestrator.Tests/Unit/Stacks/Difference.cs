@@ -1,0 +1,46 @@
+using System.Text.Json.Nodes;
+
+namespace Orchestrator.Tests.Unit.Stacks;
+
+/// <summary>Where two answers of an engine mean something else to a client.</summary>
+internal static class Difference
+{
+    /// <summary>Zero in these is a setting of its own.</summary>
+    private static readonly string[] Pointers =
+        ["Init", "Replicas", "MaxConcurrent", "TotalCompletions", "Delay", "MaxAttempts", "Window", "StopGracePeriod"];
+
+    public static IEnumerable<string> Between(JsonNode? wanted, JsonNode? found, string at = "")
+    {
+        switch (wanted, found)
+        {
+            case (JsonObject first, JsonObject second):
+                return first.Concat(second).Select(pair => pair.Key).Distinct().Order(StringComparer.Ordinal)
+                    .Where(key => !MeansNothing(key, first[key]) || !MeansNothing(key, second[key]))
+                    .SelectMany(key => Between(first[key], second[key], at.Length == 0 ? key : $"{at} > {key}"));
+            case (JsonArray first, JsonArray second) when first.Count == second.Count:
+                var sorted = at.EndsWith("Ports", StringComparison.Ordinal) ? Sorted(second) : [.. second];
+                return first.Zip(sorted).SelectMany((pair, index) => Between(pair.First, pair.Second, $"{at}[{index}]"));
+            default:
+                return JsonNode.DeepEquals(wanted, found) ? []
+                    : [$"{at}: should be {wanted?.ToJsonString() ?? "absent"}, is {found?.ToJsonString() ?? "absent"}"];
+        }
+    }
+
+    /// <summary>The order in which the recorded answers have them.</summary>
+    private static JsonNode?[] Sorted(JsonArray ports) =>
+    [
+        .. ports.OrderBy(port => (int)port!["TargetPort"]!).ThenBy(port => (string)port!["Protocol"]!, StringComparer.Ordinal)
+            .ThenBy(port => port!["PublishedPort"]?.ToJsonString() ?? "", StringComparer.Ordinal),
+    ];
+
+    private static bool MeansNothing(string key, JsonNode? value) => value switch
+    {
+        null => true,
+        JsonArray list => list.Count == 0,
+        JsonObject map => key is not ("Global" or "GlobalJob" or "Replicated" or "ReplicatedJob")
+            && map.All(pair => MeansNothing(pair.Key, pair.Value)),
+        _ => value.ToJsonString() is "\"\"" or "false"
+            || (value.ToJsonString() == "0" && !Pointers.Contains(key))
+            || (key, value.ToJsonString()) is ("Isolation", "\"default\"") or ("Runtime", "\"container\""),
+    };
+}

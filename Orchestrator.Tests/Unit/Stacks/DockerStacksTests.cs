@@ -1,0 +1,119 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Contracts;
+using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Tests.Support.Stacks;
+
+namespace Orchestrator.Tests.Unit.Stacks;
+
+/// <summary>
+/// Files that people deploy, and what Docker makes of them: <c>compose/shared</c> in the folder that
+/// <c>SWARMNET_TEST_FILES</c> names. Where a plan means to be another one, <see cref="MeantDifferences"/> says why.
+/// </summary>
+public sealed class DockerStacksTests
+{
+    /// <summary>The cases with valid files. Invalid files have no plan to compare or deploy.</summary>
+    internal static IEnumerable<string> ValidCases => PublicStacks.Cases.Where(name =>
+        PublicStacks.Folder is not { } folder || IsValid(new DockerStack(Path.Combine(folder, name)).Commands[^1].Input));
+
+    [TestCaseSource(typeof(PublicStacks), nameof(PublicStacks.Cases))]
+    public void A_stack_is_planned_as_docker_deploys_it(string name)
+    {
+        if (PublicStacks.Folder is null)
+            Assert.Ignore("SWARMNET_TEST_FILES names no folder");
+        var stack = new DockerStack(Path.Combine(PublicStacks.Folder, name));
+        StackPlan? deployed = null;
+        foreach (var command in stack.Commands)
+        {
+            var isRefused = MeantDifferences.IsRefused(name, byDocker: command.IsRefused);
+            try
+            {
+                var plan = StackPlanner.Plan(command.Input);
+                Assert.That(isRefused, Is.False, $"docker says: {command.Message}");
+                deployed = command.IsRefused ? deployed : plan;
+            }
+            catch (ComposeException e) when (isRefused)
+            {
+                Assert.That(e.Problems.Any(problem => problem.IsError));
+            }
+        }
+        if (deployed is null || stack.State is not { } state)
+            return;
+        var differences = Difference.Between(state, Seen(deployed, stack.Path)).ToArray();
+        Assert.That(differences.Where(found => !MeantDifferences.Has(name, found)), Is.Empty);
+        Assert.That(MeantDifferences.Without(name, differences), Is.Empty, "these are no differences any more");
+    }
+
+    [TestCaseSource(nameof(ValidCases))]
+    public void Files_that_are_printed_as_one_are_planned_the_same(string name)
+    {
+        if (PublicStacks.Folder is null)
+            Assert.Ignore("SWARMNET_TEST_FILES names no folder");
+        var stackFolder = Path.Combine(PublicStacks.Folder, name);
+        var input = new DockerStack(stackFolder).Commands[^1].Input;
+        var merged = Path.Join(Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)), "merged.yml");
+        var plan = StackPlanner.Plan(input);
+        var text = Encoding.UTF8.GetBytes(StackPlanner.Merge(input, variablesStay: false));
+        var printed = StackPlanner.Plan(input with
+        {
+            Files = [merged], ReadFile = path => path == merged ? text : input.ReadFile(path),
+        });
+        Assert.That(Seen(printed, stackFolder).ToJsonString(), Is.EqualTo(Seen(plan, stackFolder).ToJsonString()));
+    }
+
+    private static bool IsValid(ComposeInput input)
+    {
+        try
+        {
+            _ = StackPlanner.Plan(input);
+            return true;
+        }
+        catch (ComposeException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>The plan as Docker's clients would show it afterwards.</summary>
+    private static JsonObject Seen(StackPlan plan, string folder)
+    {
+        var services = new JsonObject();
+        foreach (var service in plan.Services)
+            services[service.Spec.Name!] = Seen(service);
+        var networks = new JsonObject();
+        foreach (var request in plan.Networks.Select(network => network.Request).OfType<NetworkCreateDto>())
+            networks[request.Name!] = JsonSerializer.SerializeToNode(request, WireJson.Default.NetworkCreateDto);
+        var seen = new JsonObject
+        {
+            ["services"] = services,
+            ["networks"] = networks,
+            ["configs"] = Seen(plan.Configs, withData: true),
+            ["secrets"] = Seen(plan.Secrets, withData: false),
+        };
+        return JsonNode.Parse(seen.ToJsonString().Replace(folder, "@DIR@", StringComparison.Ordinal))!.AsObject();
+    }
+
+    private static JsonNode Seen(PlannedService service)
+    {
+        var spec = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceSpecMapper.Read(service.Spec)));
+        var seen = JsonSerializer.SerializeToNode(spec, WireJson.Default.ServiceSpecDto)!;
+        var container = seen["TaskTemplate"]!["ContainerSpec"]!;
+        // The recorded engine does not know it.
+        container["Healthcheck"]?.AsObject().Remove("StartInterval");
+        foreach (var reference in (container["Secrets"] as JsonArray ?? []).Concat(container["Configs"] as JsonArray ?? []))
+            foreach (var id in new[] { "SecretID", "ConfigID" })
+                reference!.AsObject().Remove(id);
+        return seen;
+    }
+
+    private static JsonObject Seen(ImmutableArray<PlannedFile> files, bool withData)
+    {
+        var seen = new JsonObject();
+        foreach (var request in files.Select(file => file.Request).OfType<TaskFileSpecDto>())
+            seen[request.Name!] = JsonSerializer.SerializeToNode(
+                withData ? request : request with { Data = null }, WireJson.Default.TaskFileSpecDto);
+        return seen;
+    }
+}

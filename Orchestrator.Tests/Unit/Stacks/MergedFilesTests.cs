@@ -1,0 +1,92 @@
+using System.Text;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Tests.Unit.Stacks;
+
+/// <summary>Files that <c>stack config</c> makes one of.</summary>
+public sealed class MergedFilesTests
+{
+    private static readonly Dictionary<string, string> Files = new()
+    {
+        ["/shop/compose.yml"] = """
+            include: [db/compose.yml]
+            services:
+              web:
+                extends: { file: base/base.yml, service: app }
+                configs: [page]
+            configs:
+              page: { file: page.html }
+            """,
+        ["/shop/db/compose.yml"] = """
+            services:
+              db:
+                image: postgres
+                secrets: [password]
+                volumes: [ "./data:/data:ro", "logs:/logs" ]
+            secrets:
+              password: { file: ./password.txt }
+            volumes:
+              logs:
+            """,
+        ["/shop/base/base.yml"] = """
+            services:
+              app:
+                image: nginx
+                env_file: [ app.env, { path: more.env } ]
+                volumes:
+                  - { type: bind, source: data, target: /data }
+            """,
+        ["/shop/page.html"] = "page",
+        ["/shop/db/password.txt"] = "of the database",
+        ["/shop/password.txt"] = "another one",
+        ["/shop/base/app.env"] = "A=1",
+        ["/shop/base/more.env"] = "B=2",
+    };
+
+    [TestCase("include: [{ path: db/compose.yml, envfile: x }]\nservices: { web: { image: a } }", "include.envfile")]
+    [TestCase("services: { a: { image: a }, web: { extends: { service: a, files: base/base.yml } } }", "extends.files")]
+    public void An_unknown_key_of_include_or_extends_gets_a_warning(string compose, string key)
+    {
+        var plan = StackPlanner.Plan(new ComposeInput
+        {
+            Name = "shop",
+            Files = ["/shop/own.yml"],
+            Folder = "/shop",
+            Home = "/h",
+            Variable = _ => null,
+            ReadFile = path => (path == "/shop/own.yml" ? compose : Files.GetValueOrDefault(path)) is { } text
+                ? Encoding.UTF8.GetBytes(text)
+                : null,
+        });
+        Assert.That(plan.Warnings.Select(warning => warning.Text), Has.One.StartsWith($"{key}: has no effect"));
+    }
+
+    [TestCase("/shop", "/shop/all.yml")]
+    [TestCase("/", "/shop/all.yml")]
+    [TestCase("/", "/all.yml")]
+    public void Paths_lead_to_the_same_files_as_before(string folder, string printedTo)
+    {
+        var input = new ComposeInput
+        {
+            Name = "shop",
+            Files = ["/shop/compose.yml"],
+            Folder = folder,
+            Home = "/h",
+            Variable = _ => null,
+            ReadFile = path => Files.TryGetValue(path, out var text) ? Encoding.UTF8.GetBytes(text) : null,
+        };
+        var printed = StackPlanner.Merge(input, variablesStay: false);
+        var plan = StackPlanner.Plan(input with
+        {
+            Files = [printedTo],
+            ReadFile = path => path == printedTo ? Encoding.UTF8.GetBytes(printed) : input.ReadFile(path),
+        });
+        Assert.That(Encoding.UTF8.GetString(plan.Secrets.Single().Request!.Data!.Value.Span), Is.EqualTo("of the database"), printed);
+        var containers = plan.Services.ToDictionary(service => service.Key, service => service.Spec.TaskTemplate!.ContainerSpec!);
+        Assert.That(containers["web"].Env, Is.EqualTo(new[] { "A=1", "B=2" }));
+        Assert.That(containers["web"].Mounts!.Single().Source, Is.EqualTo("/shop/base/data"));
+        Assert.That(containers["db"].Mounts!.Select(mount => (mount.Source, mount.ReadOnly)),
+            Is.EqualTo(new[] { ("/shop/db/data", true), ("shop_logs", false) }));
+        Assert.That(printed, Does.Contain(folder == "/shop" ? "file: page.html" : "file: /shop/page.html"));
+    }
+}

@@ -1,0 +1,82 @@
+using System.Text;
+using System.Text.Json;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Contracts;
+
+namespace Orchestrator.Tests.Unit.Stacks;
+
+/// <summary>Files as editors save them and people type them: they mean the same, or the cause is named.</summary>
+public sealed class SavedFilesTests
+{
+    private const string Compose = """
+        services:
+          web:
+            image: nginx
+            env_file: web.env
+            environment: { GREETING: "${WORD}" }
+            configs: [page]
+        configs:
+          page:
+            content: |
+              first line
+              Grüße
+        """;
+
+    private const string Variables = "WORD=Grüße\n# a comment\nTWO=\"a\nb\"\n";
+
+    private static readonly Encoding[] Encodings =
+        [new UTF8Encoding(false), new UTF8Encoding(true), Encoding.Unicode, Encoding.BigEndianUnicode];
+
+    [Test]
+    public void Encodings_and_line_ends_change_nothing([ValueSource(nameof(Encodings))] Encoding encoding, [Values("\n", "\r\n", "\r")] string lineEnd)
+    {
+        var service = Plan(Saved(Compose), Saved(Variables)).Services.Single().Spec;
+        Assert.That(JsonSerializer.Serialize(service, WireJson.Default.ServiceSpecDto),
+            Is.EqualTo(JsonSerializer.Serialize(Plan(Utf8(Compose), Utf8(Variables)).Services.Single().Spec, WireJson.Default.ServiceSpecDto)));
+        Assert.That(service.TaskTemplate!.ContainerSpec!.Env, Is.EqualTo(new[] { "GREETING=Grüße", "TWO=a\nb", "WORD=Grüße" }));
+        Assert.That(Plan(Saved(Compose), Saved(Variables)).Configs.Single().Request!.Data!.Value.ToArray(), Is.EqualTo(Utf8("first line\nGrüße")));
+
+        byte[] Saved(string text) =>
+            [.. encoding.GetPreamble(), .. encoding.GetBytes(text.ReplaceLineEndings(lineEnd))];
+    }
+
+    [TestCase("    image:", "\timage:", "compose.yml:3: this line is indented with a tab: YAML allows only spaces")]
+    [TestCase("    image:", "\u00a0\u00a0\u00a0\u00a0image:", "compose.yml:3: this line contains a non-breaking space")]
+    [TestCase("image: nginx", "image:\u00a0nginx", "compose.yml:3: this line contains a non-breaking space")]
+    [TestCase("web:\n    image: nginx", "web: { image:\u00a0nginx }", "compose.yml:2: this line contains a non-breaking space")]
+    public void What_the_eye_does_not_see_is_named(string typed, string instead, string problem) => Assert.That(
+        () => Plan(Utf8(Compose.Replace(typed, instead, StringComparison.Ordinal)), []),
+        Throws.TypeOf<ComposeException>().With.Message.StartsWith(problem));
+
+    [Test]
+    public void Quotes_of_word_processors_are_told() => Assert.That(
+        Plan(Utf8("services:\n  web:\n    image: nginx\n    user: “ann”\n    hostname: '‘a’'\n"), []).Warnings.Single().ToString(),
+        Does.StartWith("compose.yml:4: warning: typographic quotes become part of the value"));
+
+    [Test]
+    public void An_empty_file_is_called_so() => Assert.That(
+        () => Plan([], []), Throws.TypeOf<ComposeException>().With.Message.Contains("the file is empty: a Compose file must be a map"));
+
+    [Test]
+    public void A_password_with_a_dollar_is_not_repeated() => Assert.That(
+        () => Plan(Utf8("services:\n  web:\n    image: nginx\n    environment:\n      PASSWORD: hunter${\n"), []),
+        Throws.TypeOf<ComposeException>().With.Message.EqualTo(
+            "compose.yml:5: services.web.environment.PASSWORD: ${ must be followed by a variable name; write $$ for a literal $"));
+
+    private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
+
+    private static StackPlan Plan(byte[] compose, byte[] variables) => StackPlanner.Plan(new ComposeInput
+    {
+        Name = "shop",
+        Files = ["compose.yml"],
+        Folder = "/f",
+        Home = "/h",
+        Variable = _ => null,
+        ReadFile = path => path switch
+        {
+            "/f/compose.yml" => compose,
+            "/f/web.env" or "/f/.env" => variables,
+            _ => null,
+        },
+    });
+}

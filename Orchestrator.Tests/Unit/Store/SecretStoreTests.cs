@@ -1,0 +1,93 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Tests.Unit.Store;
+
+/// <summary>Secrets and configs in the replicated state, and the services that name them.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class SecretStoreTests
+{
+    private readonly ControlPlane plane = new();
+
+    [Test]
+    public void A_secret_and_a_config_share_a_name_and_two_secrets_do_not()
+    {
+        plane.Apply(Change.Create(Secret("1", "db")), Change.Create(new Config { Id = new FileId("2"), Name = "db" }));
+        Assert.That(plane.State.ConfigNamed("db")!.Id.Value, Is.EqualTo("2"));
+        Assert.That(RefusalOf(Change.Create(Secret("3", "DB"))), Is.EqualTo(new Refusal(RefusalKind.NameTaken, "Secrets/DB")));
+    }
+
+    [Test]
+    public void A_newer_secret_takes_over_the_name_and_keeps_it_when_the_older_one_goes()
+    {
+        plane.Apply(Change.Create(Secret("1", "db")));
+        plane.Apply(Change.Update(plane.State.Secrets["1"] with { IsReplaced = true }), Change.Create(Secret("2", "db") with { Number = 2 }));
+        Assert.That(plane.State.SecretNamed("db")!.Number, Is.EqualTo(2));
+        plane.Apply(Change.Delete(plane.State.Secrets["1"]));
+        Assert.That(plane.State.SecretNamed("db")!.Number, Is.EqualTo(2));
+    }
+
+    [Test]
+    public void What_a_service_names_stays_until_the_service_goes()
+    {
+        plane.Apply(Change.Create(Secret("1", "db")));
+        var web = plane.AddService("web", 1, spec => Naming(spec, "1", "db"));
+        Assert.That(RefusalOf(Change.Delete(plane.State.Secrets["1"])), Is.EqualTo(new Refusal(RefusalKind.InUse, "Secrets/1")));
+        plane.Apply(Change.Delete(plane.State.Service(web)!));
+        plane.Apply(Change.Delete(plane.State.Secrets["1"]));
+        Assert.That(plane.State.Secrets, Is.Empty);
+    }
+
+    [TestCase("1", "db", null)]
+    [TestCase("1", "other", "secret not found: other")]
+    [TestCase("2", "db", "secret not found: db")]
+    public void A_service_names_a_secret_by_id_and_name(string id, string name, string? problem)
+    {
+        plane.Apply(Change.Create(Secret("1", "db")));
+        var spec = Naming(new ServiceSpec { Name = "web", Template = new TaskTemplate { Container = new ContainerSpec { Image = "a" } } }, id, name);
+        Assert.That(ServiceFiles.ProblemOf(plane.State, spec), Is.EqualTo(problem));
+        var service = new Service { Id = new ServiceId("web"), Spec = spec };
+        Assert.That(ServiceClaims.TryAllocate(plane.State, service, out _, out _), Is.EqualTo(problem is null));
+    }
+
+    [Test]
+    public void A_service_needs_its_secrets_when_it_is_written()
+    {
+        plane.Apply(Change.Create(Secret("1", "db")));
+        var late = UserWrites.Create(plane.State, new ServiceId("web"), Naming(
+            new ServiceSpec { Name = "web", Template = new TaskTemplate { Container = new ContainerSpec { Image = "a" } } }, "1", "db"), plane.Now);
+        plane.Apply(Change.Delete(plane.State.Secrets["1"]));
+        Assert.That(RefusalOf([.. late]), Is.EqualTo(new Refusal(RefusalKind.Missing, "Secrets/1")));
+    }
+
+    [Test]
+    public void Only_what_is_about_secrets_needs_the_level_of_secrets()
+    {
+        plane.Apply(Change.Create(Secret("1", "db")));
+        plane.AddService("plain", 1);
+        plane.AddService("named", 1, spec => Naming(spec, "1", "db"));
+        var (plain, named) = (plane.State.ServiceNamed("plain")!, plane.State.ServiceNamed("named")!);
+        Assert.That(FormatOf(Change.Update(plain)), Is.EqualTo(Formats.Lowest));
+        Assert.That(FormatOf(Change.Update(named)), Is.EqualTo(Formats.Secrets));
+        Assert.That(FormatOf(Change.Create(plane.State.Revision(named.Id, 1)!)), Is.EqualTo(Formats.Secrets));
+        Assert.That(FormatOf(Change.Update(plain), Change.Delete(plane.State.Secrets["1"])), Is.EqualTo(Formats.Secrets));
+    }
+
+    private static int FormatOf(params ReadOnlySpan<Change> changes) => Formats.Of(Transaction.Of(changes));
+
+    private static Secret Secret(string id, string name) => new() { Id = new FileId(id), Name = name, Data = new byte[] { 1 } };
+
+    private static ServiceSpec Naming(ServiceSpec spec, string id, string name) => spec with
+    {
+        Template = spec.Template with
+        {
+            Container = spec.Template.Container with
+            {
+                Secrets = [new FileReference { Id = new FileId(id), Name = name, Target = "password" }],
+            },
+        },
+    };
+
+    private Refusal? RefusalOf(params ReadOnlySpan<Change> changes) => plane.Propose(Transaction.Of(changes)).Refusal;
+}

@@ -1,0 +1,73 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Sessions;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.Tests.Unit.Tasks;
+
+internal sealed class FenceTests
+{
+    private static readonly Assignment Exclusive =
+        Assignments.Of(1) with { ServiceLabels = StringMap.Empty.Add(ServiceOptions.Exclusive.Label, "true") };
+
+    private readonly CancellationTokenSource _stop = new();
+    private HostUptime _now;
+    private WorkerRig _rig = null!;
+    private ManagerLease _lease = null!;
+    private Fence _fence = null!;
+    private Task _watching = null!;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _now = new HostUptime("boot", TimeSpan.FromHours(1));
+        _rig = await new WorkerRig().StartAsync();
+        _lease = new ManagerLease("/nowhere/lease", () => _now, NullLogger.Instance);
+        _fence = new Fence(_rig.Context, _rig.Runners, _lease);
+        _watching = _fence.RunAsync(_stop.Token);
+    }
+
+    [TearDown]
+    public async Task EndAsync()
+    {
+        await _stop.CancelAsync();
+        await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _rig.DisposeAsync();
+        _stop.Dispose();
+    }
+
+    [Test]
+    public async Task An_exclusive_task_starts_when_a_leading_manager_has_answered_and_ends_when_none_does()
+    {
+        Take(Exclusive, Assignments.Of(2));
+        await _rig.UntilAsync(2, TaskState.Running);
+        await _rig.UntilAsync(1, TaskState.Ready);
+        Answer(1);
+        await _rig.UntilAsync(1, TaskState.Running);
+
+        // The host sleeps: its other clock stands still meanwhile.
+        _now = _now with { Time = _now.Time + Exclusiveness.Lease };
+        _fence.Look();
+
+        await _rig.UntilAsync(1, TaskState.Orphaned);
+        Assert.That(_rig.StatusOf(1)!.Error, Is.EqualTo("stopped by its node: no manager was reachable for 10 s"));
+        Assert.That(_rig.StatusOf(2)!.State, Is.EqualTo(TaskState.Running), "it is not exclusive");
+
+        Answer(2);
+        Take(Exclusive);
+        Assert.That(_rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Orphaned), "an end is final");
+    }
+
+    private void Take(params Assignment[] tasks)
+    {
+        _rig.Worker.Apply(_fence.Hold(Assignments.Complete(1, tasks)));
+        _fence.Look();
+    }
+
+    private void Answer(ulong number)
+    {
+        _lease.Asked(number);
+        Assert.That(_lease.Answered(number));
+        _fence.Release();
+    }
+}

@@ -1,0 +1,261 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Manager.Sessions;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>The project folder is on node b, which is the busiest, so an unbound task would avoid it.</summary>
+internal sealed class BoundPathTests
+{
+    private const string Database = "db: volumes: ['./pg:/data']";
+    private const string Archiver = "wal: volumes: [{type: bind, source: ./pg/wal/, target: /wal, read_only: true}]";
+
+    private CommandCluster _shop = null!;
+
+    private VolumeCluster Cluster => _shop.Cluster;
+
+    [SetUp]
+    public async Task StartAsync() => _shop = await StartAtAsync(Formats.DataSafety);
+
+    [TearDown]
+    public async Task StopAsync() => await _shop.DisposeAsync();
+
+    [TestCase("./pg:/data")]
+    [TestCase("./app.conf:/app.conf:ro")]
+    [TestCase("../pg:/data")]
+    [TestCase("/srv/shop/pg:/data")]
+    [TestCase("./pg-{{.Task.Slot}}:/data")]
+    public async Task All_replicas_run_where_the_project_folder_is(string mount)
+    {
+        var warnings = await _shop.DeployAsync($"db: volumes: ['{mount}'], deploy: {{replicas: 3}}");
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("bbb"));
+        Assert.That(warnings, Does.Contain("all replicas of shop_db"));
+    }
+
+    [TestCase("/mnt/pg", "replicas: 3", false)]
+    [TestCase("./pg", "replicas: 3", true)]
+    [TestCase("./pg", "replicas: 3, labels: {swarmnet.volume-failover: 'true'}", false)]
+    [TestCase("./pg", "replicas: 3, placement: {max_replicas_per_node: 1}", false)]
+    [TestCase("./pg", "mode: global", false)]
+    public async Task Paths_that_every_node_has_are_not_bound(string source, string deploy, bool isShared)
+    {
+        _shop.IsFolderShared = isShared;
+        await _shop.DeployAsync($"db: volumes: ['{source}:/data'], deploy: {{{deploy}}}");
+        Assert.That(_shop.NodesOf("db"), Is.EquivalentTo("abc"));
+    }
+
+    [Test]
+    public async Task A_drain_warns_and_the_task_waits_for_its_node()
+    {
+        await _shop.DeployAsync(Database);
+        Assert.That(VolumeFailover.IsPinned(Cluster.State, Cluster.Plane.Running(_shop.IdOf("db")).Single()));
+        Assert.That(await _shop.SucceedAsync("node drain -d b"), Does.Contain("path /srv/shop/pg is on node b").And.Contain("will wait"));
+        Assert.That(Cluster.ReasonOf(_shop.IdOf("db")), Does.StartWith("path /srv/shop/pg is on node b, which is drained"));
+        Cluster.Set(Availability.Active, "b");
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("b"));
+    }
+
+    [Test]
+    public async Task The_node_and_the_source_survive_a_removal_and_a_deployment_from_another_checkout([Values] bool removes)
+    {
+        await _shop.DeployAsync(Database);
+        await _shop.SucceedAsync(removes ? "service rm shop_db" : "service scale -d shop_db=0");
+        (_shop.Hostname, _shop.Folder) = ("c", "/home/bob/shop");
+        Assert.That(await _shop.DeployAsync(Database), Does.Contain("./pg stays at /srv/shop/pg on node b"));
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("b"));
+        Assert.That(Cluster.State.Service(_shop.IdOf("db"))!.Spec.Template.Container.Mounts[0].Source, Is.EqualTo("/srv/shop/pg"));
+    }
+
+    [Test]
+    public async Task Later_services_join_the_path_that_they_share()
+    {
+        await _shop.DeployAsync(Database);
+        _shop.Hostname = "c";
+        await _shop.DeployAsync(Database, Archiver);
+        await _shop.SucceedAsync("service create -d --no-resolve-image --name shop_dump --mount type=bind,src=/srv/shop/pg,dst=/pg app");
+        Assert.That(_shop.NodesOf("db", "wal", "dump"), Is.EqualTo("bbb"));
+    }
+
+    [Test]
+    public async Task A_nested_path_added_in_another_checkout_stays_inside_the_bound_one()
+    {
+        await _shop.DeployAsync(Database);
+        (_shop.Hostname, _shop.Folder) = ("c", "/home/bob/shop");
+        await _shop.DeployAsync(Database, Archiver);
+        Assert.That(_shop.NodesOf("wal"), Is.EqualTo("b"));
+        Assert.That(Cluster.State.Service(_shop.IdOf("wal"))!.Spec.Template.Container.Mounts[0].Source, Is.EqualTo("/srv/shop/pg/wal"));
+    }
+
+    [TestCase("app: volumes: ['data:/data']", "db: volumes: ['data:/data', './conf:/conf:ro']")]
+    [TestCase("app: user: app", "db: network_mode: 'service:app', volumes: ['./pg:/data']")]
+    public async Task A_service_without_paths_stays_beside_the_bound_one_that_needs_it(string app, string database)
+    {
+        await _shop.DeployAsync(app, database);
+        await _shop.SucceedAsync("service update -d --force shop_app");
+        Assert.That(_shop.NodesOf("app", "db"), Is.EqualTo("bb"));
+    }
+
+    [Test]
+    public async Task The_constraint_of_one_service_places_all_that_share_its_path()
+    {
+        Assert.That(await _shop.DeployAsync(Database, Archiver + On("c")), Does.Contain("use the files on node c"));
+        Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo("cc"));
+    }
+
+    [Test]
+    public async Task Constraints_that_separate_the_users_of_a_path_get_a_warning()
+    {
+        Assert.That(await _shop.DeployAsync(Database + On("a"), Archiver + On("c")), Does.Contain("will not see each other's files"));
+        Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo("ac"));
+    }
+
+    [Test]
+    public async Task A_new_constraint_does_not_take_a_task_away_from_its_data()
+    {
+        await _shop.DeployAsync(Database);
+        Assert.That(await _shop.DeployAsync(Database + On("c")), Does.Contain("volume reset --node c /srv/shop/pg"));
+        Assert.That(_shop.NodesOf("db"), Does.Not.Contain("c"));
+    }
+
+    [Test]
+    public async Task The_advice_for_a_dead_node_rebinds_all_users_of_the_path()
+    {
+        _shop.Folder = "/srv/ann's shop";
+        await _shop.DeployAsync(Database, Archiver);
+        Assert.That((await _shop.RunAsync("volume reset --node a ./pg")).Error, Does.Contain("still runs on node b"));
+        Cluster.Set(NodeState.Down, "b");
+        await _shop.SucceedAsync(Cluster.ReasonOf(_shop.IdOf("wal")).Split("run swarmnet ")[1]);
+        Cluster.Set(NodeState.Ready, "b");
+        await _shop.DeployAsync(Database + ", user: other", Archiver);
+        Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo("aa"));
+    }
+
+    [Test]
+    public async Task Only_the_path_of_a_removed_service_can_be_unbound()
+    {
+        await _shop.DeployAsync(Database);
+        Assert.That((await _shop.RunAsync("volume reset ./pg")).Error, Does.Contain("belongs to service shop_db"));
+        await _shop.SucceedAsync("service rm shop_db");
+        await _shop.SucceedAsync("volume reset ./pg");
+        _shop.Hostname = "c";
+        await _shop.DeployAsync(Database);
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
+    }
+
+    [Test]
+    public async Task A_binding_belongs_to_its_namespace_and_a_drain_sees_it()
+    {
+        await _shop.SucceedAsync("namespace create blue");
+        await _shop.SucceedAsync(
+            "stack deploy -d --resolve-image never --namespace blue shop", "services: {db: {image: app, network_mode: host, volumes: ['./pg:/data']}}");
+        var warning = await _shop.SucceedAsync("node drain -d b");
+        Assert.That((await _shop.RunAsync("volume reset --node a ./pg")).Error, Does.Contain("is not bound"));
+        await _shop.SucceedAsync("volume reset " + warning.Split(" volume reset ")[1].Trim());
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("a"));
+    }
+
+    [Test]
+    public async Task A_guessed_node_that_lacks_the_folder_is_replaced_by_the_next()
+    {
+        (_shop.Hostname, _shop.RunsTasks) = ("laptop", false);
+        await _shop.DeployAsync(Database, Archiver);
+        Cluster.Plane.Settle();
+        var status = new TaskStatus
+        {
+            State = TaskState.Rejected, Timestamp = Cluster.Plane.Now, Error = "bind source path does not exist: /srv/shop/pg/wal",
+        };
+        var tasks = Cluster.Plane.Wanted(_shop.IdOf("db")).Concat(Cluster.Plane.Wanted(_shop.IdOf("wal"))).ToList();
+        Assert.That(tasks.Select(task => $"{task.NodeId}"), Is.All.EqualTo("a"));
+        foreach (var task in tasks)
+            Cluster.Plane.Apply([.. StatusDecision.Decide(Cluster.State, [new(new("a"), new() { TaskId = task.Id, Status = status })], Cluster.Plane.Now)]);
+        Cluster.Run();
+        Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo("bb"));
+    }
+
+    [Test]
+    public async Task A_service_from_before_the_upgrade_keeps_its_placement()
+    {
+        await using var old = await StartAtAsync(Formats.Plugins);
+        Assert.That(await old.DeployAsync(Database), Does.Contain("is not bound to a node"));
+        var task = old.Cluster.Plane.Running(old.IdOf("db")).Single();
+        old.Cluster.Plane.Propose(new Transaction { Format = Formats.DataSafety });
+
+        await old.DeployAsync(Database, Archiver);
+        Assert.That(old.Cluster.Plane.Running(old.IdOf("db")).Single().Id, Is.EqualTo(task.Id));
+        Assert.That(old.NodesOf("wal"), Is.EqualTo(old.NodesOf("db")).And.Not.EqualTo("b"));
+        Assert.That(VolumeFailover.IsPinned(old.Cluster.State, task), Is.False);
+
+        await old.SucceedAsync($"volume reset --node {task.NodeId} ./pg");
+        Assert.That(VolumeFailover.IsPinned(old.Cluster.State, task));
+    }
+
+    [Test]
+    public async Task After_a_failover_the_binding_follows_the_newer_data()
+    {
+        await _shop.DeployAsync(Database);
+        await _shop.SucceedAsync("service update -d --volume-failover shop_db");
+        Cluster.Set(Availability.Drain, "a", "b");
+        Cluster.Set(Availability.Active, "a", "b");
+        await _shop.DeployAsync(Database + ", user: other");
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
+    }
+
+    [TestCase("b", "b", NodeState.Down, "dd")]
+    [TestCase("b", "b", null, "dd")]
+    [TestCase("b", "b", NodeState.Ready, "bb")]
+    [TestCase("b", "reinstalled", NodeState.Down, "")]
+    [TestCase("clone", "b", NodeState.Down, "")]
+    public async Task Only_the_same_host_gets_its_paths_back_under_a_new_node_id(
+        string hostname, string formerId, NodeState? oldState, string expected)
+    {
+        await _shop.DeployAsync(Database, Archiver);
+        var description = Cluster.State.Node(new("b"))!.Description with
+        {
+            Hostname = hostname, Volumes = new() { FormerNodeIds = [formerId] },
+        };
+        Cluster.Set(oldState ?? NodeState.Down, "b");
+        if (oldState is null)
+            await _shop.SucceedAsync("node rm b");
+        Cluster.Plane.AddNode("d", node => node with { Number = 4, Description = description });
+        Cluster.Run();
+        Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo(expected));
+    }
+
+    [Test]
+    public void A_host_remembers_its_former_node_ids_across_memberships_and_restarts()
+    {
+        var directory = Directory.CreateTempSubdirectory("swarmnet-ids-").FullName;
+        List<string> reported = [];
+        foreach (var id in (string[])["a", "a", "b", "b", "c"])
+        {
+            reported.Add(string.Concat(NodeIdHistory.Record(directory, id)));
+            new DataPaths(directory).ForgetMembership();
+        }
+        Directory.Delete(directory, recursive: true);
+        Assert.That(reported, Is.EqualTo(["", "", "a", "a", "ba"]));
+    }
+
+    [TestCase(@"/srv/my\040shop/pg//deleted /data", true)]
+    [TestCase("/pg//deleted /data", true)]
+    [TestCase(@"/srv/my\040shop/pg /data", false)]
+    [TestCase("/srv/blog/pg//deleted /data", false)]
+    public async Task An_unchanged_deployment_warns_if_a_task_still_mounts_a_deleted_path(string mount, bool warns)
+    {
+        _shop.Folder = "/srv/my shop";
+        await _shop.DeployAsync(Database);
+        _shop.MountInfo = $"90 80 8:1 {mount} rw - ext4 /dev/sda1 rw\n";
+        Assert.That(await _shop.DeployAsync(Database),
+            warns ? Does.Contain("service update --force shop_db") : Does.Not.Contain("--force"));
+    }
+
+    private static async Task<CommandCluster> StartAtAsync(int level)
+    {
+        var shop = await CommandCluster.StartAsync(level);
+        shop.Cluster.Plane.AddService("load", 3, spec => VolumeCluster.Only(spec, "b"));
+        shop.Cluster.Run(rounds: 2);
+        return shop;
+    }
+
+    private static string On(string node) => $", deploy: {{placement: {{constraints: [node.id=={node}]}}}}";
+}

@@ -1,0 +1,98 @@
+using System.Text;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Tests.Support.CommandLine;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>A <see cref="VolumeCluster"/> behind the real API and CLI. The manager is node a.</summary>
+internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IProposer, IAsyncDisposable
+{
+    public VolumeCluster Cluster => cluster;
+
+    public ApiHost Host => host;
+
+    /// <summary>The mount table of the only process on the client's host.</summary>
+    public string MountInfo { get; set; } = "";
+
+    /// <summary>The client's host name.</summary>
+    public string Hostname { get; set; } = "b";
+
+    public string Folder { get; set; } = "/srv/shop";
+
+    public bool IsFolderShared { get; set; }
+
+    /// <summary>Tasks start and stop after each command.</summary>
+    public bool RunsTasks { get; set; } = true;
+
+    public static async Task<CommandCluster> StartAsync(int level = Formats.DataSafety)
+    {
+        var host = await ApiHost.StartManagerAsync();
+        var commands = new CommandCluster(host, new VolumeCluster(level));
+        var abilities = Enum.GetValues<AgentAbilities>().Aggregate((all, one) => all | one);
+        foreach (var (index, name) in commands.Cluster.State.Nodes.Keys.Index())
+            commands.Cluster.Plane.ChangeNode(name, node => node with
+            {
+                Number = index + 1, Description = node.Description with { Abilities = abilities, Networking = new() },
+            });
+        host.Node.Status = host.Node.Status with { NodeId = new NodeId("a") };
+        host.Context.Manager = host.Context.Manager! with
+        {
+            Time = new PlaneClock(commands.Cluster.Plane), Store = commands.Cluster.Plane.Store, Proposer = commands,
+        };
+        return commands;
+    }
+
+    /// <param name="services">as <c>db: volumes: [./data:/data]</c></param>
+    /// <returns>the warnings</returns>
+    public Task<string> DeployAsync(params string[] services) => SucceedAsync(
+        "stack deploy -d --resolve-image never shop",
+        "volumes: {data: {}}\nservices:\n" + string.Concat(services.Select(service => service.Split(':', 2)).Select(parts =>
+            $"  {parts[0]}: {{image: app, {(parts[1].Contains("network_mode", StringComparison.Ordinal) ? "" : "network_mode: host,")}{parts[1]}}}\n")));
+
+    /// <returns>the warnings</returns>
+    public async Task<string> SucceedAsync(string line, string compose = "")
+    {
+        var outcome = await RunAsync(line, compose);
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+        return outcome.Error;
+    }
+
+    public async Task<CliOutcome> RunAsync(string line, string compose = "")
+    {
+        var outcome = await CliRun.RunAsync(
+            context => context with
+            {
+                Folder = Folder,
+                SshDestination = () => $"ann@{Hostname}",
+                IsOnSharedFileSystem = _ => IsFolderShared,
+                ListFolder = path => path == "/proc" ? ["7", "8", "meminfo"] : null,
+                ReadFile = path => Encoding.UTF8.GetBytes(path switch
+                {
+                    "/proc/8/mountinfo" => MountInfo,
+                    _ when path == $"{Folder}/compose.yaml" => compose,
+                    _ => throw new FileNotFoundException(path),
+                }),
+            },
+            ["-H", host.Address.Replace("http:", "tcp:", StringComparison.Ordinal), .. ShellWords.Split(line)]);
+        if (RunsTasks)
+            cluster.Run();
+        return outcome;
+    }
+
+    public ServiceId IdOf(string name) => cluster.State.Services.Values.Single(one => one.Spec.Name == $"shop_{name}").Id;
+
+    public string NodesOf(params string[] names) => string.Concat(names.Select(name => cluster.NodesOf(IdOf(name))));
+
+    public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct) =>
+        new(cluster.Plane.Propose(RecordSerializer.Deserialize<Transaction>(command)));
+
+    public ValueTask ReadBarrierAsync(CancellationToken ct) => ValueTask.CompletedTask;
+
+    public ValueTask DisposeAsync() => host.DisposeAsync();
+
+    private sealed class PlaneClock(ControlPlane plane) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => plane.Now;
+    }
+}

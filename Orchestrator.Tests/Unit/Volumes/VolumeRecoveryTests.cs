@@ -1,0 +1,263 @@
+using System.Buffers;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Executable.Recovery;
+using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Manager.Sessions;
+using Orchestrator.Manager.Sessions.Volumes;
+using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>The state returns to a backup in which db runs on node a, while the nodes keep their disks.</summary>
+public sealed class VolumeRecoveryTests
+{
+    private readonly Dictionary<string, NodeDescription> _disks = [];
+    private VolumeCluster _cluster = null!;
+    private ArrayBufferWriter<byte> _backup = null!;
+    private ArrayBufferWriter<byte> _emptyBackup = null!;
+    private ServiceId _db;
+
+    private StateSnapshot State => _cluster.State;
+
+    private Volume Current => State.Volumes.Values.Single(copy => copy is { Name: "data", IsActive: true });
+
+    [SetUp]
+    public void Begin()
+    {
+        _disks.Clear();
+        _cluster = new(Formats.DataSafety);
+        _cluster.Plane.Store.CaptureSnapshot()(_emptyBackup = new());
+        _db = _cluster.CreateOnA("db", Named("data"));
+        StoreIdentities("abc");
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+    }
+
+    [Test]
+    public void The_newest_copy_wins_in_any_order(
+        [Values("a", "b", "bc", "ba")] string moves, [Values("abc", "cba", "bac")] string order, [Values] bool areSourcesLost)
+    {
+        foreach (var node in moves)
+        {
+            SwitchTo($"{node}");
+            StoreIdentities(areSourcesLost ? $"{node}" : "abc");
+        }
+        var newest = Current;
+        Restore(_backup);
+        Connect(order);
+        AssertRunsOn(newest);
+    }
+
+    [Test]
+    public void No_task_or_container_starts_on_a_superseded_copy_while_the_newer_one_is_unreachable()
+    {
+        SwitchTo("b");
+        StoreIdentities("abc");
+        Restore(_backup);
+        Connect("a");
+        Assert.That(CanStartOnA(), Is.False);
+        Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.Contain("has a newer copy"));
+        Assert.That(VolumeDiagnosis.Of(State).Single().What, Does.Contain("has a newer copy"));
+
+        _cluster.Scale(_db, 0);
+        _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"], "data"));
+        _cluster.Scale(_db, 1);
+        Assert.That(CanStartOnA(), Is.True);
+        Connect("b");
+        Assert.That(_cluster.NodesOf(_db), Is.EqualTo("a"), "the user's choice is the latest");
+
+        bool CanStartOnA() => _cluster.AssignmentOf(_cluster.Plane.Wanted(_db).Single()).RequiredVolumes.Single()
+            .Matches(_disks["a"].Volumes!.Find("data"));
+    }
+
+    [Test]
+    public void A_reset_and_its_reversal_survive_a_restore([Values] bool isReversed)
+    {
+        WhileStopped(() => _cluster.Write("data", writes => writes.Reset()));
+        StoreIdentities("abc");
+        if (isReversed)
+            WhileStopped(() => _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"])));
+        StoreIdentities("a");
+        var newest = Current;
+        Restore(_backup);
+        Connect("cba");
+        AssertRunsOn(newest);
+    }
+
+    [Test]
+    public void A_reset_does_not_bring_back_a_copy_that_was_current_before_it()
+    {
+        SwitchTo("b");
+        StoreIdentities("abc");
+        Restore(_backup);
+        Connect("a");
+        WhileStopped(() => _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"], "data")));
+        Connect("b");
+        _cluster.Scale(_db, 0);
+        _cluster.Write("data", writes => writes.Reset());
+        _cluster.Plane.ChangeLeader();
+        Connect("ab");
+        Assert.That(State.Volumes.Values.Where(copy => copy.IsActive), Is.Empty);
+    }
+
+    [Test]
+    public void A_volume_that_the_backup_lacks_is_found_by_a_new_service([Values("a", "b")] string target)
+    {
+        SwitchTo(target);
+        StoreIdentities("abc");
+        var newest = Current;
+        Restore(_emptyBackup);
+        Connect("a");
+        _db = _cluster.Create("db", Named("data"));
+        Connect("b");
+        AssertRunsOn(newest);
+    }
+
+    [Test]
+    public void A_first_placement_waits_until_all_nodes_have_reported_or_are_down([Values("bca", "abc")] string order)
+    {
+        var original = Current;
+        Restore(_emptyBackup);
+        _cluster.Plane.Apply([.. SoleManager.Of(State, new Node { Id = new("d") }).Changes]);
+        _db = _cluster.Create("db", Named("data"));
+        var other = _cluster.Create("other", Named("new"));
+        Assert.That(_cluster.Copies, Is.Empty);
+        _cluster.Set(NodeState.Down, "d");
+        Connect(order);
+        Assert.That(_cluster.NodesOf(other), Is.Not.Empty);
+        AssertRunsOn(original);
+    }
+
+    [Test]
+    public void A_recorded_copy_keeps_its_slots_without_its_service()
+    {
+        Restore(_emptyBackup);
+        Connect("a");
+        Assert.That(Current.Slots, Is.EqualTo(["db.1"]));
+    }
+
+    [Test]
+    public void The_restored_manager_finds_its_own_copies_under_its_new_node_id()
+    {
+        SwitchTo("a");
+        StoreIdentities("a");
+        var newest = Current;
+        Restore(_backup);
+        _cluster.Plane.AddNode("d");
+        _disks["d"] = _disks["a"];
+        Connect("d");
+        _cluster.Set(NodeState.Down, "a");
+        AssertRunsOn(newest with { NodeId = new("d") });
+        Assert.That(_cluster.Copies, Is.EqualTo(["data d stale", "data d"]));
+    }
+
+    [Test]
+    public void An_incomplete_copy_never_wins()
+    {
+        var original = Current;
+        var draft = new VolumeDraft(State, _cluster.Plane.Now);
+        BeginCopy(draft, "b");
+        _cluster.Plane.Apply([.. draft.Changes]);
+        StoreIdentities("abc");
+        Restore(_backup);
+        Connect("ba");
+        AssertRunsOn(original);
+        Assert.That(State.VolumesOn(new("b")).Single().IsIncomplete, "without a row, a later first placement would adopt it");
+    }
+
+    [Test]
+    public void The_identities_of_another_cluster_are_ignored()
+    {
+        var original = Current;
+        SwitchTo("b");
+        _cluster.Plane.ChangeCluster(cluster => cluster with { TagKey = "00ff" });
+        StoreIdentities("b");
+        Restore(_backup);
+        Connect("ba");
+        AssertRunsOn(original);
+    }
+
+    [Test]
+    public void A_copy_without_an_identity_is_reported_kept_and_selectable()
+    {
+        SwitchTo("a");
+        var name = Current.EngineName;
+        _disks["a"] = State.Nodes["a"].Description;
+        Restore(_backup);
+        Connect("a");
+        Assert.That($"{VolumeDiagnosis.Of(State).Single()}", Does.Contain($"reset --node a --copy {name} data").And.Not.Contain(" rm"));
+        Assert.That(new InUse(State).Volumes.RefusalFor(State.Nodes["a"], name), Does.Contain("newest"));
+        WhileStopped(() => _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"], name)));
+        Assert.That(Current.EngineName, Is.EqualTo(name));
+    }
+
+    [Test]
+    public void A_container_gets_the_current_copy_with_and_without_managers()
+    {
+        SwitchTo("b");
+        SwitchTo("b");
+        StoreIdentities("abc");
+        Assert.That(CurrentCopies.On(State, new("b"), "data").EngineName, Is.EqualTo(Current.EngineName).And.Not.EqualTo("data"));
+        Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.EndWith("is on node b"));
+        Assert.That(ResolvedVolume.From(_disks["b"].Volumes, "data").EngineName, Is.EqualTo(Current.EngineName));
+        Assert.That(ResolvedVolume.From(_disks["a"].Volumes, "data").Refusal, Does.Contain("stale"));
+    }
+
+    private void AssertRunsOn(Volume copy)
+    {
+        Assert.That((Current.Key, Current.Lineage), Is.EqualTo((copy.Key, copy.Lineage)));
+        Assert.That(_cluster.NodesOf(_db), Is.EqualTo(copy.NodeId.Value));
+        var required = _cluster.AssignmentOf(_cluster.Plane.Wanted(_db).Single()).RequiredVolumes.Single();
+        Assert.That(required.Matches(_disks[copy.NodeId.Value].Volumes!.Find(copy.EngineName)));
+    }
+
+    private void WhileStopped(Action change)
+    {
+        _cluster.Scale(_db, 0);
+        change();
+        _cluster.Scale(_db, 1);
+    }
+
+    private Volume BeginCopy(VolumeDraft draft, string node)
+    {
+        var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = _cluster.Plane.Ids.Next(), Reason = "being moved" };
+        var copy = VolumeSwitch.Begin(draft, "data", State.Nodes[node], hold);
+        _cluster.AddToEngine(node, copy.EngineName, copy.Id);
+        return copy;
+    }
+
+    /// <summary>As a move or a restore does.</summary>
+    private void SwitchTo(string node) => WhileStopped(() =>
+    {
+        var draft = new VolumeDraft(State, _cluster.Plane.Now);
+        VolumeSwitch.Complete(draft, BeginCopy(draft, node), [Current]);
+        _cluster.Plane.Apply([.. draft.Changes]);
+    });
+
+    private void StoreIdentities(string nodes)
+    {
+        foreach (var node in nodes.Select(name => State.Nodes[$"{name}"]))
+        {
+            var description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.DataSafety };
+            var updates = VolumeIdentities.UpdatesFor(State, node.Id, description).ToDictionary(one => one.Volume.EngineName, one => one.Identity);
+            var volumes = (description.Volumes?.Volumes ?? []).Select(found => found with { Identity = updates.GetValueOrDefault(found.Name) });
+            _disks[node.Key] = description with { Volumes = new() { Volumes = [.. volumes] } };
+        }
+    }
+
+    private void Restore(ArrayBufferWriter<byte> backup)
+    {
+        _cluster.Plane.Store.ReadSnapshot(State.Index, backup.WrittenMemory)();
+        _cluster.Plane.ChangeLeader();
+    }
+
+    private void Connect(string nodes)
+    {
+        foreach (var name in nodes.Select(node => $"{node}"))
+        {
+            _cluster.Plane.ChangeNode(name, node => NodeChanges.Connected(node, _disks[name], "", _cluster.Plane.Now, State) ?? node);
+            _cluster.Run();
+        }
+    }
+}

@@ -1,0 +1,164 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Leader;
+using Orchestrator.Manager.Leader.Volumes;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Volumes.Moves;
+using Orchestrator.NodeAgent.Volumes.TreeSync;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>The manager's relay between the handlers of two agents, whose volumes are directories.</summary>
+public sealed class VolumeTransferTests
+{
+    private TemporaryDirectory _folder = null!;
+    private DirectoryNodes _nodes = null!;
+
+    [SetUp]
+    public void Begin()
+    {
+        _folder = new();
+        _nodes = new(_folder.Path);
+        Directory.CreateDirectory(_folder.Child("source"));
+        File.WriteAllText(_folder.Child("source/table"), "first");
+    }
+
+    [TearDown]
+    public async Task EndAsync()
+    {
+        await Task.WhenAll(_nodes.Handlers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _folder.Dispose();
+    }
+
+    [Test]
+    public async Task An_abandoned_attempt_cannot_write_once_the_next_one_is_open()
+    {
+        await using var abandoned = Open();
+        await RunAsync(abandoned, TransferCommand.Start, TransferCommand.Pass);
+        await using var current = Open();
+        Assert.That((await RunAsync(current, TransferCommand.Start, TransferCommand.FinalPass)).Error, Is.Null);
+
+        await File.WriteAllTextAsync(_folder.Child("source/table"), "late");
+        Assert.That((await RunAsync(abandoned, TransferCommand.Pass)).Error, Does.Contain("node b was lost"));
+        Assert.That(await File.ReadAllTextAsync(_folder.Child("target/table")), Is.EqualTo("first"));
+    }
+
+    [Test]
+    public async Task A_target_without_space_fails_before_any_data_is_sent()
+    {
+        _nodes.Reserve = long.MaxValue / 2;
+        await using var transfer = Open();
+        var status = await RunAsync(transfer, TransferCommand.Start);
+        Assert.That(status.IsFatal);
+        Assert.That(status.FailedNode, Is.EqualTo(new NodeId("b")));
+        Assert.That(status.Error, Does.StartWith("node b: not enough disk space"));
+    }
+
+    [Test]
+    public async Task The_final_pass_fails_while_a_container_uses_the_source()
+    {
+        await using var transfer = Open();
+        await RunAsync(transfer, TransferCommand.Start, TransferCommand.Pass);
+        _nodes.User = "shell";
+        Assert.That((await RunAsync(transfer, TransferCommand.FinalPass)).Error, Does.StartWith("node a: container shell uses"));
+    }
+
+    [Test]
+    public void A_walk_reports_progress_for_each_file()
+    {
+        using var root = TreeCalls.OpenRoot(_folder.Child("source"));
+        using var summary = new TreeSummary();
+        var reports = 0;
+        summary.AddTree(root, _ => reports++);
+        Assert.That(reports, Is.EqualTo(2));
+    }
+
+    [Test]
+    public void A_blocking_call_reports_progress()
+    {
+        var clock = new FakeTimeProvider();
+        using var wire = new MemoryStream();
+        using var channel = new TransferChannel(wire, clock, CancellationToken.None);
+        channel.KeepAliveDuring(() =>
+        {
+            clock.Advance(TimeSpan.FromMinutes(1));
+            Assert.That(SpinWait.SpinUntil(() => wire.Length > 0, TimeSpan.FromMinutes(1)));
+        });
+        wire.Position = 0;
+        Assert.That(channel.Receive().Kind, Is.EqualTo(VolumeFrameKind.Progress));
+    }
+
+    private static async Task<TransferStatus> RunAsync(TransferRelay transfer, params TransferCommand[] commands)
+    {
+        foreach (var command in commands)
+        {
+            await IdleAsync();
+            transfer.Send(command);
+        }
+        await IdleAsync();
+        return transfer.Status;
+
+        Task IdleAsync() => Eventually.True("the end of a step", () => transfer.Status is { IsBusy: false } or { Error: not null });
+    }
+
+    private static TransferEnd EndOf(string node, string directory) => new(new(node), node, new()
+    {
+        Move = "move", IsReceiver = node == "b", Volumes = [new() { Name = "data", EngineName = directory }],
+    });
+
+    private TransferRelay Open() => new(_nodes, EndOf("a", "source"), EndOf("b", "target"), TimeProvider.System, () => { });
+
+    private sealed class DirectoryNodes(string root) : INodeStreams, IVolumeRuntime
+    {
+        public ConcurrentBag<Task> Handlers { get; } = [];
+
+        public long Reserve { get; set; }
+
+        public string? User { get; set; }
+
+        private VolumeTransferAgent Agent => field ??= new(new(this, TimeProvider.System, root) { Reserve = _ => Reserve });
+
+        public async Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct)
+        {
+            using var listener = new TcpListener(IPAddress.Loopback, 0);
+            listener.Start();
+            var client = new TcpClient();
+            await client.ConnectAsync((IPEndPoint)listener.LocalEndpoint, ct);
+            var (server, stream) = (await listener.AcceptTcpClientAsync(ct), new NodeStream(client.GetStream()));
+            Handlers.Add(ServeAsync());
+            Handlers.Add(CloseAsync());
+            return stream;
+
+            async Task ServeAsync()
+            {
+                using (server)
+                {
+                    await using var own = new NodeStream(server.GetStream());
+                    await Agent.For((VolumeTransferStreamRequest)request)!(own, CancellationToken.None);
+                    await own.WaitForCloseAsync(CancellationToken.None);
+                }
+            }
+
+            async Task CloseAsync()
+            {
+                using (client)
+                    await stream.Disposed;
+            }
+        }
+
+        public Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+            Task.FromResult<string?>(Path.Combine(root, volume.EngineName));
+
+        public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+            Task.FromResult(Directory.CreateDirectory(Path.Combine(root, volume.EngineName)).FullName);
+
+        public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(User);
+
+        public Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct) => throw new NotSupportedException();
+
+        public Task WatchVolumesAsync(Action changed, CancellationToken ct) => throw new NotSupportedException();
+    }
+}

@@ -1,0 +1,352 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Leader.Webhooks;
+
+namespace Orchestrator.Tests.Unit.Webhooks;
+
+/// <summary>What is sent when, and what follows from the answers.</summary>
+public sealed class HookPlanTests
+{
+    private static readonly DateTimeOffset Start = new(2026, 11, 20, 17, 0, 0, TimeSpan.Zero);
+    private static readonly HookAnswer Taken = new(200, "");
+    private static readonly HookAnswer Away = new(0, "connection refused");
+    private static readonly HookAnswer Refused = new(500, "it refuses");
+
+    private readonly List<string> sent = [];
+    private EventLog log = EventLog.Empty;
+    private HookProgress progress = new();
+    private HookProbing probing;
+    private DateTimeOffset? wakeAt;
+    private DateTimeOffset now;
+
+    /// <summary>How the address answers, by the event's place.</summary>
+    private Func<string, HookAnswer> answer = null!;
+
+    [SetUp]
+    public void Begin()
+    {
+        sent.Clear();
+        (log, progress, probing, now) = (EventLog.Empty, new HookProgress(), default, Start);
+        answer = _ => Taken;
+    }
+
+    [Test]
+    public void Events_go_out_in_their_order_and_only_those_that_fit()
+    {
+        Happen("a", "b", "other", "a");
+        Assert.That(Run(), Is.EqualTo("1-0 2-0 4-0"));
+        Assert.That(progress.Done.ToString(), Is.EqualTo("4-0"));
+        Assert.That(progress.Past.Select(one => $"{one.Place} {one.Outcome} {one.Tries}"),
+            Is.EqualTo(new[] { "1-0 Delivered 1", "2-0 Delivered 1", "4-0 Delivered 1" }));
+        Assert.That(Run(), Is.Empty);
+    }
+
+    [Test]
+    public void While_nothing_gets_through_the_first_event_is_tried_with_growing_pauses_and_then_all_follow_in_order()
+    {
+        Happen("a", "b", "a", "c");
+        answer = _ => Away;
+        Run();
+        var pauses = new List<double>();
+        for (var i = 0; i < 12; i++)
+        {
+            pauses.Add((progress.Stuck!.NextTry!.Value - now).TotalSeconds);
+            now = progress.Stuck.NextTry.Value;
+            Run();
+        }
+        Assert.That(pauses, Is.EqualTo(new[] { 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600 }));
+        Assert.That(progress.Aside, Is.Empty, "the address is away, not one event bad");
+        answer = _ => Taken;
+        now = progress.Stuck!.NextTry!.Value;
+        Assert.That(Run(), Is.EqualTo("1-0 2-0 3-0 4-0"));
+        Assert.That(progress.Past[0].Tries, Is.EqualTo(14));
+    }
+
+    [Test]
+    public void No_event_overtakes_another_after_a_known_outage([Range(1, 12)] int failures)
+    {
+        Happen("a", "b", "c");
+        var accepted = new List<string>();
+        answer = place =>
+        {
+            if (failures-- > 0)
+                return HookAnswer.Outage("connection refused");
+            accepted.Add(place);
+            return Taken;
+        };
+        for (Run(); wakeAt is { } next; Run())
+        {
+            Assert.That(next - now, Is.InRange(TimeSpan.FromTicks(1), TimeSpan.FromMinutes(1)));
+            now = next;
+        }
+        Assert.That(string.Join(' ', accepted), Is.EqualTo("1-0 2-0 3-0"));
+    }
+
+    [Test]
+    public void A_throttled_receiver_gets_no_request_before_its_time()
+    {
+        Happen("a", "b", "c");
+        answer = _ => new HookAnswer(429, "slow down") { IsOutage = true, Pause = TimeSpan.FromMinutes(30) };
+        var requests = new List<double>();
+        for (; requests.Count < 6; now = wakeAt!.Value)
+            requests.AddRange(Run().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(_ => (now - Start).TotalMinutes));
+        Assert.That(string.Join(' ', requests), Is.EqualTo("0 30 60 90 120 150"));
+    }
+
+    [Test]
+    public void The_backlog_keeps_its_order_whenever_an_outage_ends([Range(1, 40)] int attempts)
+    {
+        Happen("a", "b", "a", "c");
+        answer = _ => Away;
+        for (Run(); attempts > 1; attempts--, Run())
+            now = wakeAt!.Value;
+        answer = _ => Taken;
+        now = wakeAt!.Value;
+        Assert.That(Run(), Is.EqualTo("1-0 2-0 3-0 4-0"));
+    }
+
+    [Test]
+    public void A_new_event_does_not_overtake_the_backlog_of_an_outage()
+    {
+        Happen("a");
+        answer = _ => Away;
+        Run();
+        RunLater();
+        RunLater();
+        answer = _ => Taken;
+        Happen("b");
+        Assert.That(Run(), Is.EqualTo("1-0 2-0"));
+    }
+
+    [Test]
+    public void Nothing_is_sent_before_the_time_in_Retry_After()
+    {
+        Happen("a", "b");
+        var requests = new List<double>();
+        answer = _ =>
+        {
+            requests.Add((now - Start).TotalSeconds);
+            return Refused with { Status = 429, Pause = TimeSpan.FromSeconds(90) };
+        };
+        for (Run(); now - Start < TimeSpan.FromSeconds(360); Run())
+            now = wakeAt!.Value;
+        Assert.That(requests.Distinct(), Is.EqualTo(new[] { 0, 90, 180, 270, 360 }));
+        probing = HookProbing.Resuming(progress);
+        Assert.That(Run(), Is.Empty, "nor by a new leader");
+    }
+
+    [Test]
+    public void An_event_that_is_refused_alone_holds_up_its_own_object_only()
+    {
+        Happen("bad", "a", "bad", "b");
+        answer = place => place == "1-0" ? Refused : Taken;
+        Assert.That(Run(), Is.EqualTo("1-0"));
+        Assert.That(RunLater(), Is.EqualTo("1-0"));
+        Assert.That(RunLater(), Is.EqualTo("1-0 2-0 4-0"), "after three tries the others are tried");
+        Assert.That(progress.Aside.Single(), Has.Property("Subject").EqualTo("bad").And.Property("Tries").EqualTo(3));
+
+        Happen("bad", "a");
+        Assert.That(Run(), Is.EqualTo("6-0"), "what is of the same object waits");
+        answer = _ => Taken;
+        now = progress.Aside.Single().NextTry!.Value;
+        Assert.That(Run(), Is.EqualTo("1-0 3-0 5-0"), "in its order");
+        Assert.That(progress.Aside, Is.Empty);
+        Happen("bad");
+        Assert.That(Run(), Is.EqualTo("7-0"));
+    }
+
+    [Test]
+    public void An_event_that_comes_while_another_is_stuck_shows_whether_others_are_taken()
+    {
+        Happen("bad");
+        answer = place => place == "1-0" ? Refused : Taken;
+        Run();
+        RunLater();
+        RunLater();
+        Assert.That(progress.Stuck!.Tries, Is.EqualTo(3));
+        Happen("a");
+        Assert.That(Run(), Is.EqualTo("1-0 2-0"), "at once, not at the next try of the other");
+        Assert.That(progress.Aside, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public void Whoever_refuses_a_kind_of_events_gets_the_others()
+    {
+        Happen("bad", "worse", "a", "worse", "b");
+        answer = place => place is "1-0" or "2-0" ? Refused : Taken;
+        Run();
+        RunLater();
+        Assert.That(RunLater(), Is.EqualTo("1-0"), "the second one was refused too");
+        Assert.That(RunLater(), Is.EqualTo("1-0 5-0 2-0 3-0"));
+        Assert.That(progress.Aside.Select(one => $"{one.Subject} {one.Place}"), Is.EqualTo(new[] { "bad 1-0", "worse 2-0" }));
+    }
+
+    [Test]
+    public void Once_some_wait_aside_the_next_refused_one_holds_up_nobody()
+    {
+        Happen("bad", "a");
+        answer = place => place is "1-0" or "3-0" ? Refused : Taken;
+        Run();
+        RunLater();
+        RunLater();
+        Happen("worse", "b");
+        Assert.That(Run(), Is.EqualTo("3-0 4-0"));
+    }
+
+    [Test]
+    public void Many_that_are_refused_in_a_row_hold_up_the_others_for_seconds()
+    {
+        string[] bad = [.. Enumerable.Range(0, 200).Select(number => $"bad{number}")];
+        Happen([.. bad, "good", .. bad.Select(name => $"{name}too")]);
+        answer = place => place == "201-0" ? Taken : Refused;
+        for (Run(); progress.Done.Index < 201; Run())
+            now = wakeAt!.Value;
+        Assert.That(now - Start, Is.EqualTo(TimeSpan.FromSeconds(4)));
+        Assert.That(progress.Aside, Has.Length.EqualTo(200));
+    }
+
+    [Test]
+    public void An_event_that_comes_long_after_many_were_refused_waits_for_minutes_only()
+    {
+        Happen([.. Enumerable.Range(0, 20).Select(number => $"bad{number}")]);
+        answer = _ => Refused;
+        for (Run(); now - Start < TimeSpan.FromHours(2); Run())
+            now = wakeAt!.Value;
+        var came = now;
+        Happen("good");
+        answer = place => place == "21-0" ? Taken : Refused;
+        for (Run(); progress.Done.Index < 21; Run())
+            now = wakeAt!.Value;
+        Assert.That(now - came, Is.LessThanOrEqualTo(TimeSpan.FromMinutes(2)));
+    }
+
+    [Test]
+    public void Where_too_many_wait_they_are_given_up_sooner_so_that_the_others_go_on()
+    {
+        Happen([.. Enumerable.Range(0, 1020).Select(number => $"bad{number}"), "good"]);
+        answer = place => place == "1021-0" ? Taken : Refused;
+        for (Run(); progress.Done.Index < 1021; Run())
+            now = wakeAt!.Value;
+        Assert.That(now - Start, Is.InRange(TimeSpan.FromMinutes(15), TimeSpan.FromMinutes(45)));
+        Assert.That(progress.Past.Where(one => one.Outcome == HookOutcome.GivenUp).Select(one => one.Tries), Has.All.GreaterThan(5));
+    }
+
+    [Test]
+    public void An_address_that_wants_to_be_left_alone_is_for_an_hour_at_most()
+    {
+        Happen("a");
+        answer = _ => Refused with { Pause = TimeSpan.FromSeconds(90) };
+        Run();
+        Assert.That(progress.Stuck!.NextTry - now, Is.EqualTo(TimeSpan.FromSeconds(90)));
+        answer = _ => Refused with { Pause = TimeSpan.FromDays(3) };
+        RunLater();
+        Assert.That(progress.Stuck!.NextTry - now, Is.EqualTo(TimeSpan.FromHours(1)));
+    }
+
+    [Test]
+    public void After_a_day_an_event_is_given_up_and_the_next_one_has_its_turn()
+    {
+        Happen("a", "a");
+        answer = place => place == "1-0" ? Refused : Taken;
+        for (Run(); progress.Stuck is { } stuck; Run())
+            now = stuck.NextTry!.Value;
+        Assert.That(now - Start, Is.InRange(TimeSpan.FromHours(24), TimeSpan.FromHours(24.2)));
+        Assert.That(progress.Past.Select(one => $"{one.Place} {one.Outcome} {one.Status} {one.Error}"),
+            Is.EqualTo(new[] { "1-0 GivenUp 500 it refuses", "2-0 Delivered 200 " }));
+    }
+
+    [Test]
+    public void What_is_not_kept_any_more_is_told_by_one_event()
+    {
+        Happen("a", "a");
+        answer = _ => Away;
+        Run();
+        now += TimeSpan.FromHours(30);
+        Happen("b", "c");
+        Run();
+        Assert.That(progress.Stuck!.Event, Is.EqualTo("daemon.history"));
+        answer = _ => Taken;
+        Assert.That(RunLater(), Is.EqualTo("2-0 3-0 4-0"), "2-0 stands for all until there");
+        Assert.That(progress.Past.Select(one => one.Event),
+            Is.EqualTo(new[] { "daemon.history", "task.failed", "task.failed" }));
+    }
+
+    [Test]
+    public void An_event_is_sent_once_more_when_asked_for_and_only_once()
+    {
+        Happen("a", "b");
+        Run();
+        progress = progress with { Again = [new EventPlace { Index = 1 }, new EventPlace { Index = 77 }] };
+        answer = _ => Away;
+        Assert.That(Run(), Is.EqualTo("1-0"));
+        Assert.That(progress.Past[^1], Has.Property("Outcome").EqualTo(HookOutcome.GivenUp));
+        Assert.That(progress.Again, Is.Empty);
+    }
+
+    [Test]
+    public void The_last_failures_are_kept_beside_many_successes()
+    {
+        Happen("a");
+        Run();
+        progress = progress with { Again = [new EventPlace { Index = 1 }] };
+        answer = _ => Refused;
+        Run();
+        answer = _ => Taken;
+        Happen([.. Enumerable.Repeat("b", 50)]);
+        Run();
+        Assert.That(progress.Past, Has.Length.EqualTo(21));
+        Assert.That(progress.Past[0].Outcome, Is.EqualTo(HookOutcome.GivenUp));
+    }
+
+    [Test]
+    public void What_was_passed_over_is_written_before_the_log_forgets_it()
+    {
+        Happen("other");
+        var plan = new HookPlan(log, Fits);
+        Assert.That(plan.IsFarBehind(new HookProgress()), Is.False);
+        now += TimeSpan.FromHours(2);
+        Happen("other");
+        Assert.That(new HookPlan(log, Fits).IsFarBehind(new HookProgress()), Is.True);
+        Assert.That(new HookPlan(log, Fits).IsFarBehind(new HookProgress { Done = new EventPlace { Index = 2 } }), Is.False);
+    }
+
+    private static bool Fits(ClusterEvent one) => one.Subject != "other";
+
+    /// <summary>An event of each of these objects: <c>good</c> runs, all others failed.</summary>
+    private void Happen(params string[] subjects)
+    {
+        foreach (var subject in subjects)
+            log = log.With([new ClusterEvent
+            {
+                Place = new EventPlace { Index = (log.Behind(EventPlace.Beginning).LastOrDefault()?.Place.Index ?? 0) + 1 },
+                At = now, Type = "task", Action = subject == "good" ? "running" : "failed", Subject = subject,
+            }]);
+    }
+
+    private string RunLater()
+    {
+        now = progress.Stuck!.NextTry!.Value;
+        return Run();
+    }
+
+    /// <summary>All that is to be sent at this moment.</summary>
+    /// <returns>the places, in the order in which they were tried</returns>
+    private string Run()
+    {
+        sent.Clear();
+        probing = probing with { FollowsRejection = false };
+        var plan = new HookPlan(log, Fits);
+        while (true)
+        {
+            var step = plan.Next(progress, probing, now);
+            (progress, wakeAt) = (step.Progress, step.WakeAt);
+            if (step.Send is not { } send)
+                return string.Join(' ', sent);
+            var place = send.Event.Place.ToString();
+            var given = answer(place);
+            if (send.Reason != HookReason.Probe || given.IsTaken)
+                sent.Add(place);
+            probing = probing.After(send, given, now);
+            progress = plan.After(progress, send, given, now, chance: 0);
+        }
+    }
+}

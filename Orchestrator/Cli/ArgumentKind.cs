@@ -1,8 +1,0 @@
-using Orchestrator.Cli.Client;
-
-namespace Orchestrator.Cli;
-
-/// <summary>A kind of object that arguments can name. Drives usage text, completion and "did you mean" hints.</summary>
-/// <param name="Word">the name of the command group: <c>secret</c></param>
-internal sealed record ArgumentKind(
-    string Word, Func<ApiClient, CancellationToken, Task<IEnumerable<string>>> ListNamesAsync);

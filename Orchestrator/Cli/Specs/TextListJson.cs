@@ -1,6 +1,0 @@
-using System.Text.Json.Serialization;
-
-namespace Orchestrator.Cli.Specs;
-
-[JsonSerializable(typeof(string[]))]
-internal sealed partial class TextListJson : JsonSerializerContext;

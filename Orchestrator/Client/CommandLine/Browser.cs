@@ -1,0 +1,45 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Net;
+using System.Text;
+using Orchestrator.Client.Credentials;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>The browser of whoever sits before the screen.</summary>
+internal static class Browser
+{
+    /// <summary>
+    /// The address holds a secret, and every user of the host sees the arguments of programs: so the browser gets a
+    /// file that only its user can read, and that leads there.
+    /// </summary>
+    /// <returns>false where there is no screen, or nothing that opens files</returns>
+    public static bool Open(string address)
+    {
+        var folder = Environment.GetEnvironmentVariable("XDG_RUNTIME_DIR");
+        if (string.IsNullOrEmpty(folder)
+            || (Environment.GetEnvironmentVariable("DISPLAY") ?? Environment.GetEnvironmentVariable("WAYLAND_DISPLAY"))
+                is null or "")
+            return false;
+        var path = Path.Combine(folder, "swarmnet", "page.html");
+        var target = WebUtility.HtmlEncode(address);
+        var page = $"<!doctype html><meta http-equiv=\"refresh\" content=\"0; url={target}\">"
+            + $"<a href=\"{target}\">open</a>";
+        try
+        {
+            SecretFile.Write(path, Encoding.UTF8.GetBytes(page));
+            // The browser may live longer than this command, and must not write to a terminal or a pipe of ours.
+            using var shell = ChildProcess.Start(new ProcessStartInfo("/bin/sh",
+            [
+                "-c", "command -v xdg-open >/dev/null && { xdg-open \"$0\" </dev/null >/dev/null 2>&1 & }", path,
+            ]));
+            shell.WaitForExitAsync(CancellationToken.None).GetAwaiter().GetResult();
+            return shell.ExitCode == 0;
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}

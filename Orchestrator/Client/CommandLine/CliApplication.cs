@@ -1,0 +1,174 @@
+using System.CommandLine;
+using Orchestrator.Client.CommandLine.Completion;
+using Orchestrator.Client.Commands;
+using Orchestrator.Client.Contexts;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>The command line: finds the command, runs it, and turns its outcome into an exit code.</summary>
+public static class CliApplication
+{
+    private static readonly TimeSpan GraceAfterInterrupt = TimeSpan.FromSeconds(2);
+
+    /// <summary>Runs in the real process.</summary>
+    /// <param name="hostCommands">commands of the host itself (daemon, …); not enumerated unless needed</param>
+    /// <param name="examineHost">see <see cref="CliContext.ExamineHost"/></param>
+    /// <returns>one of <see cref="ExitCode"/>, or what the host command returns</returns>
+    public static async Task<int> RunAsync(
+        string[] args, IEnumerable<Command> hostCommands, Func<Task<IReadOnlyList<FindingDto>>> examineHost,
+        CancellationToken ct)
+    {
+        var context = CliContext.OfProcess() with { ExamineHost = examineHost };
+        var exitCode = await RunAsync(args, hostCommands, context, ct);
+        await context.Out.FlushAsync(CancellationToken.None);
+        return exitCode;
+    }
+
+    public static async Task<int> RunAsync(
+        string[] args, IEnumerable<Command> hostCommands, CliContext context, CancellationToken ct)
+    {
+        try
+        {
+            return await DispatchAsync(args, context with { HostCommands = hostCommands }, ct);
+        }
+        catch (CliException e)
+        {
+            await context.Out.FlushAsync(CancellationToken.None);
+            e.WriteTo(context.Error);
+            return e.ExitCode;
+        }
+        catch (OperationCanceledException)
+        {
+            return ExitCode.Interrupted;
+        }
+    }
+
+    private static Task<int> DispatchAsync(string[] args, CliContext context, CancellationToken ct)
+    {
+        var options = GlobalOptions.Read(args);
+        var words = options.Version ? ["version", .. options.Rest] : options.Rest;
+        var found = CommandFinder.Find(Catalog.Root, words);
+        if (found is { Entry.Build: null, Rest: ["help", _, ..] })
+        {
+            options = options with { Help = true };
+            found = CommandFinder.Find(Catalog.Root, [.. words.Take(found.Depth), .. found.Rest.Skip(1)]);
+        }
+        if (found.Entry.Build is { } build)
+            return RunAsync(build(), found, options, context, ct);
+        if (found.Depth == 0 && found.Rest.Count > 0
+            && context.HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is { } command)
+            return RunHostAsync(command, found.Rest.Skip(1).ToList(), options.Help, context, ct);
+        return Task.FromResult(CommandFinder.ShowGroup(found, context));
+    }
+
+    private static Task<int> RunAsync(
+        CliCommand command, FoundCommand found, GlobalOptions options, CliContext context, CancellationToken ct)
+    {
+        var words = options.Help ? ["--help"] : found.Rest;
+        var normal = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument)
+        {
+            Globals = options,
+        }.Read(words);
+        options = normal.Globals!;
+        if (normal.HelpRequested)
+            return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, found.Path, found.Aliases));
+        CheckCount(command, normal.Arguments.Count);
+        command.SetAction((parsed, token) => RunInContextsAsync(command, parsed, options, context, token));
+        var parsing = command.ForwardsSignals ? context with { HandleSignals = false } : context;
+        return InvokeAsync(command, command.Path, normal, parsing, ct);
+    }
+
+    private static Task<int> RunInContextsAsync(
+        CliCommand command, ParseResult parsed, GlobalOptions options, CliContext context, CancellationToken ct)
+    {
+        var words = command.Path.Split(' ');
+        if (words[0] == "context" && (options.Host ?? options.Namespace) is not null)
+            throw CliException.Usage(
+                $"the global --host and --namespace do not apply to \"swarmnet {command.Path}\"", null,
+                $"See: swarmnet {command.Path} --help");
+        if (words is ["context", _] or ["stack", "config"]
+                or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook]
+            && context.FixedAddress is null)
+            return RunOnceAsync(options, context, needsDaemon: false);
+        var names = new AddressSelection(options, context).ContextName().Split(',');
+        if (names.Length == 1)
+            return RunOnceAsync(options, context, needsDaemon: true);
+        return MultiContextRun.Supports(command.Path)
+            ? MultiContextRun.RunAsync(names, options, context, (one, own) => RunOnceAsync(one, own, needsDaemon: true))
+            : throw CliException.Usage(
+                $"\"swarmnet {command.Path}\" cannot run in several contexts", null, "Choose one with --context NAME.");
+
+        async Task<int> RunOnceAsync(GlobalOptions globals, CliContext own, bool needsDaemon)
+        {
+            using var invocation = new Invocation(command, parsed, own, globals);
+            if (needsDaemon && invocation.Address.Target is { Hosts: [var first, _, ..] }
+                && (words[^1] is "init" or "join" or "leave" or "restore" or "log-level" or "rotate-key" or "unlock"
+                    || (words[0] == "node" && invocation.Arguments.Contains("self"))))
+                throw CliException.Usage(
+                    $"\"swarmnet {command.Path}\" acts on one host, but several managers are selected", null,
+                    $"Use --context default for this host, or name a manager: --context NAME --host tcp://{first}");
+            try
+            {
+                return NamespacedLists.Contains(command.Path) && invocation.IsOn(NamespacedLists.FlagName)
+                    ? await NamespacedLists.RunAsync(command, invocation, ct)
+                    : await command.Run(invocation, ct);
+            }
+            catch (CliException e)
+            {
+                throw invocation.Hints.Apply(e);
+            }
+        }
+    }
+
+    private static Task<int> RunHostAsync(
+        Command command, List<string> words, bool help, CliContext context, CancellationToken ct)
+    {
+        var path = command.Name;
+        while (words.Count > 0 && command.Subcommands.FirstOrDefault(sub => sub.Name == words[0]) is { } next)
+        {
+            command = next;
+            path = $"{path} {next.Name}";
+            words = words.Skip(1).ToList();
+        }
+        if (command.Subcommands.Count > 0 && words is [var typed, ..] && !typed.StartsWith('-'))
+            throw CliException.Usage($"unknown command: swarmnet {path} {typed}", null, $"See: swarmnet {path} --help");
+        var normal = new ArgumentNormalizer(command, path, stopAtFirstArgument: false).Read(help ? ["--help"] : words);
+        return normal.HelpRequested
+            ? Task.FromResult(HelpWriter.WriteCommand(context.Out, command, path, aliases: []))
+            : InvokeAsync(command, path, normal, context with { HandleSignals = false }, ct);
+    }
+
+    private static Task<int> InvokeAsync(
+        Command command, string path, ArgumentNormalizer normal, CliContext context, CancellationToken ct)
+    {
+        var parsed = command.Parse(normal.Tokens, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        if (parsed.Errors.Count > 0)
+            throw CliException.Usage(
+                parsed.Errors[0].Message, $"in \"swarmnet {path}\"", $"See: swarmnet {path} --help");
+        var configuration = new InvocationConfiguration
+        {
+            EnableDefaultExceptionHandler = false,
+            ProcessTerminationTimeout = context.HandleSignals ? GraceAfterInterrupt : null,
+            Output = context.Out,
+            Error = context.Error,
+        };
+        return parsed.InvokeAsync(configuration, ct);
+    }
+
+    private static void CheckCount(CliCommand command, int count)
+    {
+        if (count >= command.MinArguments && count <= command.MaxArguments)
+            return;
+        var wanted = (command.MinArguments, command.MaxArguments) switch
+        {
+            (_, 0) => "takes no arguments",
+            var (min, max) when min == max => $"takes exactly {min} argument{(min == 1 ? "" : "s")}",
+            var (min, _) when count < min => $"needs at least {min} argument{(min == 1 ? "" : "s")}",
+            var (_, max) => $"takes at most {max} argument{(max == 1 ? "" : "s")}",
+        };
+        throw CliException.Usage(
+            $"\"swarmnet {command.Path}\" {wanted}, not {count}",
+            $"Usage: swarmnet {command.Path} [OPTIONS] {command.Usage}".TrimEnd(),
+            command.Examples.Count > 0 ? $"Example: {command.Examples[0]}" : null);
+    }
+}

@@ -1,0 +1,202 @@
+using Orchestrator.Client.Commands.Recovery;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Credentials;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>
+/// A command's only access to the host. The web UI runs commands inside the daemon, so the default of every member
+/// must deny access to files, environment and programs.
+/// </summary>
+public sealed record CliContext
+{
+    /// <summary>Data.</summary>
+    public required TextWriter Out { get; init; }
+
+    /// <summary>Talk: progress, warnings, errors.</summary>
+    public required TextWriter Error { get; init; }
+
+    public bool OutIsTerminal { get; init; }
+
+    public bool ErrorIsTerminal { get; init; }
+
+    /// <summary>Columns and lines. Asked when needed: the runtime reads the terminal's whole description for
+    /// it.</summary>
+    public Func<(int Width, int Height)> TerminalSize { get; init; } = () => (80, 24);
+
+    public Func<string, string?> Variable { get; init; } = _ => null;
+
+    /// <summary>The present one.</summary>
+    public string Folder { get; init; } = "/";
+
+    public Func<string, byte[]> ReadFile { get; init; } = path =>
+        throw new FileNotFoundException($"no such file: {path}");
+
+    /// <summary>The only daemon that the command may reach; null lets <c>--host</c> choose one.</summary>
+    public ApiAddress? FixedAddress { get; init; }
+
+    /// <summary>False inside the daemon, because the time and memory of a template have no bound.</summary>
+    internal bool AllowsTemplates { get; init; } = true;
+
+    /// <summary><c>user@host</c>, as ssh takes it.</summary>
+    public Func<string> SshDestination { get; init; } = () => "USER@HOST";
+
+    internal Func<string, Stream> OpenFile { get; private init; } = path =>
+        throw new FileNotFoundException($"no such file: {path}");
+
+    /// <summary>Takes the path, and whether an existing file may be replaced.</summary>
+    internal Func<string, bool, OutputFile> CreateFile { get; private init; } = (path, _) =>
+        throw new CliException(ExitCode.Failed, $"this command is not allowed to write files: {path}");
+
+    /// <summary>Creates an empty, seekable file that disappears when it is closed.</summary>
+    internal Func<Stream> CreateScratchFile { get; private init; } = () =>
+        throw new CliException(ExitCode.Failed, "this command is not allowed to write files or use the local Docker");
+
+    /// <inheritdoc cref="LocalDocker.RunAsync"/>
+    internal Func<IReadOnlyList<string>, Stream, CancellationToken, Task<int>> RunDocker { get; init; } = (_, _, _) =>
+        throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: docker");
+
+    /// <summary>Runs ssh with these arguments, and returns its standard input and output.</summary>
+    internal Func<IReadOnlyList<string>, Stream> StartSsh { get; init; } = _ =>
+        throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: ssh");
+
+    internal Func<string, PrivateFolder> OpenFolder { get; private init; } = path =>
+        throw new CliException(ExitCode.Failed, $"this command is not allowed to use files: {path}");
+
+    internal Func<string, bool> PathExists { get; init; } = _ => false;
+
+    internal Func<string, bool> IsOnSharedFileSystem { get; init; } = _ => false;
+
+    /// <summary>The names of a folder's entries; null if the path is not a folder.</summary>
+    internal Func<string, IReadOnlyList<string>?> ListFolder { get; init; } = _ => null;
+
+    internal Action<string> CreateFolder { get; private init; } = _ =>
+        throw new UnauthorizedAccessException(
+            "this command has no access to the host's files; check that the directory exists");
+
+    /// <summary>Replaces a file that only its owner may read; its directory is made too.</summary>
+    public Action<string, byte[]> WriteSecretFile { get; init; } = (path, _) =>
+        throw new UnauthorizedAccessException($"this command is not allowed to write files: {path}");
+
+    /// <summary>Asks a program that keeps credentials: its name, what to do, and its input.</summary>
+    public Func<string, string, string, CancellationToken, Task<ProgramAnswer>> RunHelper { get; init; } =
+        (name, _, _, _) =>
+            throw new CliException(CommandLine.ExitCode.Failed, $"this command is not allowed to run programs: {name}");
+
+    /// <summary>Bytes that are piped in.</summary>
+    public Func<Stream> OpenInput { get; init; } = () => Stream.Null;
+
+    /// <summary>For bytes instead of <see cref="Out"/>.</summary>
+    public Func<Stream> OpenOutput { get; init; } = () => Stream.Null;
+
+    /// <summary>For bytes instead of <see cref="Error"/>.</summary>
+    public Func<Stream> OpenErrorOutput { get; init; } = () => Stream.Null;
+
+    /// <summary>Asks for something that the terminal does not show; null without a terminal to ask at.</summary>
+    public Func<string, string?> AskSecret { get; init; } = _ => null;
+
+    /// <summary>Shows an address, which may hold a secret, in a browser; false where there is none.</summary>
+    public Func<string, bool> OpenPage { get; init; } = _ => false;
+
+    /// <summary>What can be found out about this host without its daemon.</summary>
+    public Func<Task<IReadOnlyList<FindingDto>>> ExamineHost { get; init; } = () =>
+        Task.FromResult<IReadOnlyList<FindingDto>>([]);
+
+    /// <summary>Commands of the host itself (daemon, …); not enumerated unless needed.</summary>
+    public IEnumerable<System.CommandLine.Command> HostCommands { get; init; } = [];
+
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
+
+    /// <summary>Whether Ctrl-C and SIGTERM are turned into cancellation. Off in tests.</summary>
+    public bool HandleSignals { get; init; }
+
+    /// <summary>Whether a command may use the process's descriptors, files, ports and signals directly.</summary>
+    internal bool OwnsProcess { get; private init; }
+
+    /// <summary>Colour and redrawing are for people: a terminal without NO_COLOR (https://no-color.org) and not a dumb
+    /// one.</summary>
+    public bool OutIsColoured => OutIsTerminal && ColourAllowed;
+
+    public bool ErrorIsColoured => ErrorIsTerminal && ColourAllowed;
+
+    private bool ColourAllowed => string.IsNullOrEmpty(Variable("NO_COLOR")) && !IsDumb;
+
+    public bool IsDumb => Variable("TERM") is "dumb";
+
+    /// <summary>The real process.</summary>
+    public static CliContext OfProcess() => new CliContext
+    {
+        Out = Writer(Console.OpenStandardOutput()),
+        // Console.Error would look up the encoding of the locale first, which no reader of ours needs.
+        Error = TextWriter.Synchronized(new StreamWriter(Console.OpenStandardError()) { AutoFlush = true }),
+        OutIsTerminal = !Console.IsOutputRedirected,
+        ErrorIsTerminal = !Console.IsErrorRedirected,
+        TerminalSize = () => (Size(() => Console.WindowWidth, 80), Size(() => Console.WindowHeight, 24)),
+        Variable = Environment.GetEnvironmentVariable,
+        Folder = Environment.CurrentDirectory,
+        // The system would say that access is denied.
+        ReadFile = path => Directory.Exists(path)
+            ? throw new IOException($"{path} is a directory") : File.ReadAllBytes(path),
+        WriteSecretFile = SecretFile.Write,
+        RunHelper = (name, action, input, ct) =>
+            CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),
+        RunDocker = LocalDocker.RunAsync,
+        StartSsh = SshStream.Start,
+        OpenInput = Console.OpenStandardInput,
+        OpenOutput = Console.OpenStandardOutput,
+        OpenErrorOutput = Console.OpenStandardError,
+        AskSecret = SecretPrompt.Ask,
+        OpenPage = Browser.Open,
+        SshDestination = () => $"{Environment.UserName}@{Environment.MachineName}",
+        HandleSignals = true,
+        OwnsProcess = true,
+    }.WithHostPaths();
+
+    /// <summary>Gives access to backup files, contexts and bind mount sources on the real file system.</summary>
+    internal CliContext WithHostPaths() => this with
+    {
+        OpenFile = File.OpenRead,
+        CreateFile = OutputFile.Create,
+        CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
+        OpenFolder = path => new PrivateFolder(path),
+        PathExists = Path.Exists,
+        IsOnSharedFileSystem = IsShared,
+        ListFolder = path => Directory.Exists(path)
+            ? [.. Directory.EnumerateFileSystemEntries(path).Select(entry => Path.GetFileName(entry))]
+            : null,
+        CreateFolder = path => Directory.CreateDirectory(path),
+    };
+
+    /// <summary>A path that does not exist yet has the file system of its nearest parent.</summary>
+    private static bool IsShared(string path)
+    {
+        while (!Path.Exists(path) && Path.GetDirectoryName(path) is { } parent)
+            path = parent;
+        try
+        {
+            return new DriveInfo(path).DriveFormat.Split('.')[^1] is "nfs" or "nfs4" or "cifs" or "smb2" or "smb3"
+                or "ceph" or "ceph-fuse" or "glusterfs" or "lustre" or "gfs2" or "ocfs2" or "gpfs" or "beegfs"
+                or "juicefs" or "sshfs";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    private static StreamWriter Writer(Stream stream) => new(stream) { AutoFlush = false };
+
+    private static int Size(Func<int> ask, int fallback)
+    {
+        try
+        {
+            var size = ask();
+            return size > 0 ? size : fallback;
+        }
+        catch (IOException)
+        {
+            return fallback;
+        }
+    }
+}

@@ -1,0 +1,48 @@
+namespace Orchestrator.Client.CommandLine;
+
+/// <param name="Rest">words after the command</param>
+/// <param name="Depth">words that led here</param>
+/// <param name="Aliases">the other full paths of the command</param>
+internal sealed record FoundCommand(
+    CommandEntry Entry, IReadOnlyList<string> Rest, int Depth, string Path, IReadOnlyList<string> Aliases);
+
+/// <summary>Follows the words down the catalog, and explains where they lead nowhere.</summary>
+internal static class CommandFinder
+{
+    public static FoundCommand Find(CommandEntry root, IReadOnlyList<string> words)
+    {
+        var entry = root;
+        var depth = 0;
+        string[] paths = [""];
+        while (entry.Build is null && depth < words.Count && Child(entry, words[depth]) is { } child)
+        {
+            entry = child;
+            paths = [.. paths.SelectMany(
+                _ => child.Aliases.Prepend(child.Name), (path, name) => $"{path} {name}".TrimStart())];
+            depth++;
+        }
+        return new FoundCommand(entry, words.Skip(depth).ToList(), depth, paths[0], paths[1..]);
+    }
+
+    private static CommandEntry? Child(CommandEntry entry, string name) =>
+        entry.Children.FirstOrDefault(child => child.Answers(name));
+
+    /// <summary>Help of a group, or of the whole; an unknown word is an error.</summary>
+    public static int ShowGroup(FoundCommand found, CliContext context)
+    {
+        var hosts = found.Depth == 0 ? context.HostCommands.ToList() : [];
+        if (found.Rest.Count == 0 || found.Rest[0] is "--help" or "-h" or "help")
+        {
+            HelpWriter.WriteGroup(context.Out, found, hosts);
+            return ExitCode.Ok;
+        }
+        var typed = found.Rest[0];
+        var known = found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name)
+            .Concat(hosts.Where(host => !host.Hidden).Select(host => host.Name));
+        var prefix = found.Path.Length == 0 ? "swarmnet" : $"swarmnet {found.Path}";
+        throw CliException.Usage(
+            $"unknown {(typed.StartsWith('-') ? "flag" : "command")}: {prefix} {typed}",
+            null,
+            Suggestions.DidYouMean(typed, known) ?? $"See: {prefix} --help");
+    }
+}

@@ -1,0 +1,63 @@
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Commands;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>
+/// Adds global flags to the commands that a message suggests, so that they act on the same objects. A command that
+/// starts with a flag is left alone, so hints can be applied repeatedly.
+/// </summary>
+/// <param name="Flags">select the daemon; empty, or with a leading space</param>
+/// <param name="IsAboutHost">the message is about the selected host's membership, and not another host's</param>
+internal readonly partial record struct CommandHints(string Flags, bool IsAboutHost)
+{
+    private const string Program = "swarmnet";
+
+    /// <summary>For commands on namespaced objects that name no namespace; null adds none.</summary>
+    public string? Namespace { get; init; }
+
+    public bool IsEmpty => Flags.Length == 0 && Namespace is null;
+
+    public string Apply(string text) => IsEmpty || !text.Contains(Program, StringComparison.Ordinal)
+        ? text
+        : Suggestion().Replace(text, AddFlags);
+
+    /// <summary>The message of a usage error quotes the command that was typed.</summary>
+    public CliException Apply(CliException error) => IsEmpty ? error : new(
+        error.ExitCode, error.ExitCode == ExitCode.Usage ? error.Message : Apply(error.Message), error.Where,
+        error.Fix is null ? null : Apply(error.Fix));
+
+    private string AddFlags(Match match)
+    {
+        var rest = match.Value[Program.Length..];
+        var words = rest.Split([' ', '.', ',', ')', '\'', '"'], StringSplitOptions.RemoveEmptyEntries);
+        var found = CommandFinder.Find(Catalog.Root, words);
+        var isForOtherHost = found.Rest is ["on" or "there", ..];
+        if (found.Entry.Build is null || !UsesDaemon(words[0]) || isForOtherHost || words.Contains("--help"))
+            return match.Value;
+        var needsNamespace = Namespace is not null && IsNamespaced(words[0])
+            && !words.Any(word => word is "--namespace" or "-n" or "-A" or "--ingress");
+        return $"{Program}{Flags}{(needsNamespace ? $" --namespace {Namespace}" : "")}{rest}";
+    }
+
+    private bool UsesDaemon(string command) => command switch
+    {
+        "context" or "login" or "logout" or "completion" => false,
+        "init" or "join" or "leave" => IsAboutHost,
+        _ => true,
+    };
+
+    private static bool IsNamespaced(string command) => NamespacedLists.Contains($"{command} ls")
+        || command is "apply" or "audit" or "can-i" or "cp" or "delete" or "events" or "exec" or "explain" or "get"
+            or "logs" or "port-forward" or "rebalance" or "rollout" or "top" or "whoami";
+
+    /// <summary>
+    /// Up to the next command, semicolon or line. Excludes nouns ("its swarmnet version"), quotes of the typed command,
+    /// and commands for another host.
+    /// </summary>
+    [GeneratedRegex("""
+        (?<![\w/.-]|(?:\b(?:[Aa]n?|[Tt]he|[Ii]ts|[Tt]his|no|older|newer|whose)|'s|\bon\san?\s\w+:)\s|\bin\s")
+        swarmnet\s(?=[a-z])(?:(?!swarmnet\s)[^;\n])*
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex Suggestion();
+}

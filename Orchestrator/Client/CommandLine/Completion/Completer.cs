@@ -1,0 +1,99 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Specs;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.CommandLine.Completion;
+
+/// <summary>What may come next on a command line.</summary>
+/// <param name="root">all commands</param>
+/// <param name="names">live names of a kind of object; empty when the daemon does not say</param>
+internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IReadOnlyList<string>>> names)
+{
+    /// <summary>Top-level commands that are not in the catalog, such as <c>daemon</c>.</summary>
+    public IEnumerable<Command> HostCommands { get; init; } = [];
+
+    /// <param name="words">after the program's name; the last one is being typed, perhaps ""</param>
+    public async Task<IReadOnlyList<string>> CandidatesAsync(IReadOnlyList<string> words)
+    {
+        var typed = words.Count == 0 ? "" : words[^1];
+        var all = await CandidatesAsync(words.Take(Math.Max(0, words.Count - 1)).ToList(), typed);
+        return all.Where(candidate => candidate.StartsWith(typed, StringComparison.Ordinal))
+            .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
+    }
+
+    private Task<IReadOnlyList<string>> CandidatesAsync(List<string> before, string typed)
+    {
+        var found = CommandFinder.Find(root, GlobalOptions.Read(before).Rest);
+        if (found.Entry.Build is not { } build)
+            return Task.FromResult<IReadOnlyList<string>>(
+                found.Rest.Count > 0 ? OfHostCommand(found, typed) : OfGroup(found, typed));
+        var command = build();
+        if (Awaiting(command, before) is { } option)
+            return option.Name switch
+            {
+                "--network" or "--network-add" or "--network-rm" => names(NetworkClient.Kind),
+                "--network-from" or "--volumes-from" => names(ServiceClient.Kind),
+                "--secret" or "--secret-add" or "--secret-rm" => names(TaskFileClient.Secret),
+                "--config" or "--config-add" or "--config-rm" => names(TaskFileClient.Config),
+                _ => Task.FromResult<IReadOnlyList<string>>(ValuesOf(option.Name)),
+            };
+        return typed.StartsWith('-')
+            ? Task.FromResult<IReadOnlyList<string>>([.. command.Options.Select(known => known.Name), "--help"])
+            : ArgumentsAsync(command, found.Rest.Count);
+    }
+
+    private string[] OfGroup(FoundCommand found, string typed) =>
+        typed.StartsWith('-') && found.Depth == 0
+        ? GlobalOptions.Names
+        : [
+            .. found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name),
+            .. found.Depth == 0 ? HostCommands.Select(host => host.Name) : [],
+        ];
+
+    private string[] OfHostCommand(FoundCommand found, string typed)
+    {
+        if (found.Depth > 0 || HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is not { } command)
+            return [];
+        foreach (var word in found.Rest.Skip(1))
+            command = command.Subcommands.FirstOrDefault(sub => sub.Name == word) ?? command;
+        return typed.StartsWith('-')
+            ? [.. command.Options.Where(option => !option.Hidden).Select(option => option.Name), "--help"]
+            : [.. command.Subcommands.Select(sub => sub.Name)];
+    }
+
+    /// <summary>The flag whose value is being typed.</summary>
+    private static Option? Awaiting(CliCommand command, List<string> before) =>
+        before.Count == 0 || before[^1].Contains('=', StringComparison.Ordinal) ? null
+            : command.Options.FirstOrDefault(option =>
+                option.ValueType != typeof(bool) && (option.Name == before[^1] || option.Aliases.Contains(before[^1])));
+
+    private static string[] ValuesOf(string flag) => flag switch
+    {
+        "--availability" => ["active", "pause", "drain"],
+        "--role" => ["worker", "manager"],
+        "--mode" => ModeNames.All,
+        "--restart-condition" => ["none", "on-failure", "any"],
+        "--update-order" or "--rollback-order" => ["stop-first", "start-first"],
+        "--update-failure-action" => ["pause", "continue", "rollback"],
+        "--rollback-failure-action" => ["pause", "continue"],
+        "--endpoint-mode" => ["vip", "dnsrr"],
+        "--format" => ["table", "json"],
+        "--template-driver" => ["golang"],
+        ImageFlags.Resolve => [ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never],
+        _ => OptionFlags.ChoicesOf(flag),
+    };
+
+    private async Task<IReadOnlyList<string>> ArgumentsAsync(CliCommand command, int before) => command.Completes switch
+    {
+        null => command.Choices,
+        _ when command.MaxArguments == 1 && before > 0 && command.Options.Count == 0 => [],
+        // What comes after the name is a file.
+        { Word: "secret" or "config" } when command.MaxArguments == 2 && before > 0 => [],
+        _ when command.Path == "service scale" =>
+            (await names(ServiceClient.Kind)).Select(name => name + "=").ToList(),
+        var kind => await names(kind),
+    };
+}

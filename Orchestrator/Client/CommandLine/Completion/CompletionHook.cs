@@ -1,0 +1,55 @@
+using Orchestrator.Client.Commands;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.CommandLine.Completion;
+
+/// <summary>Answers a completion script. Whatever goes wrong, the shell sees no candidates rather than an
+/// error.</summary>
+internal static class CompletionHook
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+
+    public static CliCommand Build() => new(CompletionScripts.Hook, "Print completion candidates.", RunAsync)
+    {
+        Usage = "-- [WORD...]",
+        MaxArguments = CliCommand.Unlimited,
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            var completer = new Completer(Catalog.Root, kind => NamesAsync(run, kind, ct))
+            {
+                HostCommands = run.Context.HostCommands,
+            };
+            foreach (var candidate in await completer.CandidatesAsync(run.Arguments))
+                run.Out.WriteLine(candidate);
+        }
+        catch (CliException)
+        {
+            // Half a command line is often a wrong one.
+        }
+        return ExitCode.Ok;
+    }
+
+    private static async Task<IReadOnlyList<string>> NamesAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
+    {
+        var typed = GlobalOptions.Read(run.Arguments);
+        foreach (var (word, next) in typed.Rest.Zip(typed.Rest.Skip(1)))
+            if (word.Split('=', 2) is var parts && GlobalOptions.MayFollowCommand(parts[0]))
+                typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
+        var address = new AddressSelection(run.Globals with
+        {
+            Host = typed.Host ?? run.Globals.Host, Namespace = typed.Namespace ?? run.Globals.Namespace,
+            Context = typed.Context ?? run.Globals.Context,
+        }, run.Context) { RenewsLogin = false }.Select();
+        // ssh might ask for a password in the middle of the command line.
+        using var transport = address.Transport;
+        if (address.Ssh is not null)
+            return [];
+        using var api = new ApiClient(address, run.Context.Clock) { Timeout = Patience };
+        return [.. await kind.ListNamesAsync(api, ct)];
+    }
+}

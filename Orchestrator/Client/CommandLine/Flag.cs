@@ -1,0 +1,37 @@
+using System.CommandLine;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>
+/// Options as the commands declare them. Values stay text until the command reads them, so that every error can say
+/// which flag it is about and what it should look like.
+/// </summary>
+internal static class Flag
+{
+    /// <param name="name">with its dashes</param>
+    /// <param name="value">what stands for the value in help</param>
+    public static Option<string> Text(string name, string description, string value = "string", string? alias = null) =>
+        FlagSections.CreateOption<string>(name, Aliases(alias), description, value);
+
+    /// <summary>May be given again.</summary>
+    public static Option<string[]> List(string name, string description, string value = "list", string? alias = null) =>
+        FlagSections.CreateOption<string[]>(name, Aliases(alias), description, value);
+
+    public static Option<bool> Switch(string name, string description, string? alias = null) =>
+        FlagSections.CreateOption<bool>(name, Aliases(alias), description, value: null);
+
+    public static Option<string> Format(
+        string lists = "table, json, or a template like '{{.Name}}'", string? alias = null) =>
+        Text("--format", "Output format: " + lists, "format", alias);
+
+    public static Option<string[]> Filter(string keys) =>
+        List("--filter", $"Filter by key=value. Keys: {keys}", "filter", "-f");
+
+    public static Option<bool> Quiet(string description = "Only print IDs") => Switch("--quiet", description, "-q");
+
+    public static Option<bool> NoTrunc() => Switch("--no-trunc", "Do not truncate output");
+
+    public static Option<bool> NoResolve() => Switch("--no-resolve", "Print IDs instead of names");
+
+    private static string[] Aliases(string? alias) => alias is null ? [] : [alias];
+}

@@ -1,0 +1,127 @@
+using System.CommandLine;
+using System.Globalization;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>Help texts: examples first, then what there is.</summary>
+internal static class HelpWriter
+{
+    private const int Indent = 2;
+
+    public static int WriteCommand(TextWriter output, Command command, string path, IReadOnlyList<string> aliases)
+    {
+        output.WriteLine(command.Description);
+        WriteExamples(output, (command as CliCommand)?.Examples ?? []);
+        WriteUsage(output, UsageOf(command, path), aliases);
+        WriteRows(output, "Commands:", command.Subcommands.Where(sub => !sub.Hidden)
+            .Select(sub => new KeyValuePair<string, string>(sub.Name, sub.Description ?? "")));
+        foreach (var section in SectionsOf(command))
+            WriteRows(output, $"{section.Key.Title()}:", section.Select(Describe));
+        return ExitCode.Ok;
+    }
+
+    public static void WriteGroup(TextWriter output, FoundCommand found, IReadOnlyList<Command> hosts)
+    {
+        var entry = found.Entry;
+        var path = found.Path.Length == 0 ? "swarmnet" : $"swarmnet {found.Path}";
+        output.WriteLine(entry.Summary);
+        if (found.Depth == 0)
+            WriteExamples(
+                output, ["swarmnet init", "swarmnet service create --name web --replicas 3 nginx",
+                    "swarmnet service ps web"]);
+        WriteUsage(output, $"{path} COMMAND", found.Aliases);
+        foreach (var topic in TopicsOf(found, hosts))
+            WriteRows(output, $"{topic.Key}:", topic.Select(child => KeyValuePair.Create(child.Name, child.Summary)));
+        if (found.Depth == 0)
+        {
+            WriteRows(output, "Global options (before the command):", Globals);
+            WriteRows(output, "Exit codes:", ExitCodes);
+        }
+        output.WriteLine();
+        output.WriteLine($"Run \"{path} COMMAND --help\" for more about a command.");
+    }
+
+    public static string UsageOf(Command command, string path)
+    {
+        var arguments = command.Subcommands.Count > 0 ? "COMMAND" : (command as CliCommand)?.Usage;
+        return $"swarmnet {path}{(command.Options.Count > 0 ? " [OPTIONS]" : "")} {arguments}".TrimEnd();
+    }
+
+    public static IEnumerable<IGrouping<FlagSection, Option>> SectionsOf(Command command) => command.Options
+        .Where(option => !option.Hidden)
+        .OrderBy(FlagSections.Of).ThenBy(option => option.Name, StringComparer.Ordinal)
+        .GroupBy(FlagSections.Of);
+
+    /// <returns>the visible commands of a group, keyed by heading</returns>
+    public static IEnumerable<IGrouping<string, CommandEntry>> TopicsOf(
+        FoundCommand group, IEnumerable<Command> hosts) => hosts
+        .Select(host => new CommandEntry(host.Name, host.Description ?? "", CommandTopic.Host) { Hidden = host.Hidden })
+        .Concat(group.Entry.Children)
+        .Where(child => !child.Hidden)
+        .OrderBy(child => group.Depth == 0 ? child.Topic : null)
+        .GroupBy(child => group.Depth == 0 && child.Topic is { } topic ? $"{topic} commands" : "Commands");
+
+    /// <summary>Options that stand before the command.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> Globals =>
+    [
+        new("-H, --host address", "Daemon to connect to: unix:///path.sock, tcp://host:port or ssh://user@host\n"
+            + $"(default: {ApiAddress.Variable} if set, otherwise {ApiAddress.Default})"),
+        new("    --context name", "Cluster to connect to, or several as a,b; may also follow the command\n"
+            + $"(default: {AddressSelection.ContextVariable} if set, otherwise the current context)"),
+        new("-n, --namespace name", "Namespace of services, stacks, networks, volumes, secrets and configs; may also\n"
+            + $"follow the command (default: {GlobalOptions.NamespaceVariable}, or that of the context or credential)"),
+        new("-v, --version", "Print the client and daemon versions"),
+    ];
+
+    public static IEnumerable<KeyValuePair<string, string>> ExitCodes => ExitCode.Table.Select(
+        pair => new KeyValuePair<string, string>(pair.Key.ToString(CultureInfo.InvariantCulture), pair.Value));
+
+    private static void WriteUsage(TextWriter output, string usage, IReadOnlyList<string> aliases)
+    {
+        output.WriteLine();
+        output.WriteLine("Usage:");
+        output.WriteLine($"  {usage}");
+        if (aliases.Count == 0)
+            return;
+        output.WriteLine();
+        output.WriteLine("Aliases:");
+        output.WriteLine($"  {string.Join(", ", aliases.Select(alias => $"swarmnet {alias}"))}");
+    }
+
+    private static void WriteExamples(TextWriter output, IReadOnlyList<string> examples)
+    {
+        if (examples.Count == 0)
+            return;
+        output.WriteLine();
+        output.WriteLine(examples.Count == 1 ? "Example:" : "Examples:");
+        foreach (var example in examples)
+            output.WriteLine($"  {example}");
+    }
+
+    /// <summary>Its names with that of the value, and what it says.</summary>
+    public static KeyValuePair<string, string> Describe(Option option)
+    {
+        var alias = option.Aliases.FirstOrDefault(name => name.Length == 2);
+        var names = alias is null ? $"    {option.Name}" : $"{alias}, {option.Name}";
+        return new(option.HelpName is { } value ? $"{names} {value}" : names, option.Description ?? "");
+    }
+
+    private static void WriteRows(TextWriter output, string title, IEnumerable<KeyValuePair<string, string>> rows)
+    {
+        var list = rows.ToList();
+        if (list.Count == 0)
+            return;
+        output.WriteLine();
+        output.WriteLine(title);
+        var width = list.Max(row => row.Key.Length) + 3;
+        foreach (var (name, text) in list)
+        {
+            var lines = text.Split('\n');
+            output.WriteLine($"{new string(' ', Indent)}{name.PadRight(width)}{lines[0]}".TrimEnd());
+            foreach (var line in lines.Skip(1))
+                output.WriteLine(new string(' ', Indent + width) + line);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+using System.Text;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>Applies hints to every message. It does not buffer, so a command must be written in one piece.</summary>
+internal sealed class HintWriter(TextWriter target, CommandHints hints) : TextWriter
+{
+    public CommandHints Hints => hints;
+
+    public override Encoding Encoding => target.Encoding;
+
+    public override void Write(char value) => target.Write(value);
+
+    public override void Write(char[] buffer, int index, int count) => Write(new string(buffer, index, count));
+
+    public override void Write(string? value) => target.Write(hints.Apply(value ?? ""));
+
+    public override void WriteLine(string? value) => target.WriteLine(hints.Apply(value ?? ""));
+
+    public override void Flush() => target.Flush();
+}

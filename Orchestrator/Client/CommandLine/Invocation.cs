@@ -1,0 +1,163 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>One run of one command: its flags, its arguments, the daemon and the terminal.</summary>
+internal sealed class Invocation(CliCommand command, ParseResult parsed, CliContext context, GlobalOptions globals)
+    : IDisposable
+{
+    private readonly Dictionary<string, Invocation> _namespaces = new(StringComparer.Ordinal);
+    private ApiClient? _client;
+    private ApiAddress? _address;
+    private bool _sharesTransport;
+
+    public CliContext Context => field ??= context with { Error = WithHints(context.Error) };
+
+    /// <summary>Data stays as it is. Only reports for people get <see cref="Hints"/>.</summary>
+    public TextWriter Out => field ??= IsReport ? WithHints(context.Out) : context.Out;
+
+    public TextWriter Error => Context.Error;
+
+    /// <summary>Chosen at the first use, so that a damaged context does not block the commands that repair it.
+    /// </summary>
+    public ApiAddress Address => _address ??= new AddressSelection(globals, context).Select();
+
+    public GlobalOptions Globals => globals;
+
+    /// <summary>For suggested commands. Errors, reports and all text on <see cref="Error"/> need no call.</summary>
+    public CommandHints Hints
+    {
+        get
+        {
+            var isHostImplied = globals.Context is null && globals.Host == context.Variable(ApiAddress.Variable);
+            // The variable may have been set for this command only.
+            var space = globals.Namespace ?? context.Variable(GlobalOptions.NamespaceVariable);
+            return new(isHostImplied ? "" : globals.HintFlags, command.Name is "init" or "join" or "leave" or "restore")
+            {
+                Namespace = string.IsNullOrEmpty(space) ? null : space,
+            };
+        }
+    }
+
+    /// <summary>The warnings about services that this command has printed.</summary>
+    public HashSet<string> ShownWarnings { get; } = new(StringComparer.Ordinal);
+
+    public DateTimeOffset Now => context.Clock.GetUtcNow();
+
+    /// <summary>Opened at the first use.</summary>
+    public ApiClient Api => _client ??= new ApiClient(Address, context.Clock);
+
+    /// <summary>The same command in another namespace. It is disposed with this one.</summary>
+    public Invocation In(string space)
+    {
+        if (!_namespaces.TryGetValue(space, out var other))
+            _namespaces[space] = other = new Invocation(command, parsed, context, globals with { Namespace = space })
+            {
+                _address = Address with { Namespace = GlobalOptions.CheckNamespace(space, InCommand) },
+                _sharesTransport = true,
+            };
+        return other;
+    }
+
+    /// <summary>The same command with another standard output. The caller disposes it.</summary>
+    public Invocation WritingTo(TextWriter output) =>
+        new(command, parsed, context with { Out = output }, globals) { _address = Address, _sharesTransport = true };
+
+    public IReadOnlyList<string> Arguments => parsed.GetValue<string[]>(CliCommand.ArgumentsName) ?? [];
+
+    public bool Has(string flag) => parsed.GetResult(flag) is { } result && result.Tokens.Count > 0;
+
+    /// <summary>Unlike <see cref="Has"/>, also true for a switch.</summary>
+    public bool IsGiven(string flag) => parsed.GetResult(flag) is OptionResult { Implicit: false };
+
+    public bool IsOn(string flag) => parsed.GetValue<bool>(flag);
+
+    /// <summary>null when it was not given.</summary>
+    public string? Text(string flag) => parsed.GetValue<string>(flag) switch
+    {
+        { } format when flag == "--format" && !context.AllowsTemplates
+            && format.Contains("{{", StringComparison.Ordinal) =>
+            throw CliException.Usage("templates are not available here: use --format json"),
+        var text => text,
+    };
+
+    public IReadOnlyList<string> List(string flag) => parsed.GetValue<string[]>(flag) ?? [];
+
+    /// <summary>The key=value texts of a flag that may be given again; null when it was not given.</summary>
+    public IReadOnlyDictionary<string, string>? Map(string flag)
+    {
+        IReadOnlyDictionary<string, string>? map = null;
+        foreach (var text in List(flag))
+            map = Read(flag, text, pair => KeyValues.With(map, pair));
+        return map;
+    }
+
+    public T? Parse<T>(string flag, Func<string, T> parse)
+        where T : struct => Text(flag) is { } text ? Read(flag, text, parse) : null;
+
+    public IReadOnlyList<T> ParseEach<T>(string flag, Func<string, T> parse) =>
+        List(flag).Select(text => Read(flag, text, parse)).ToList();
+
+    public ulong? Count(string flag) => Parse(flag, ParseCount);
+
+    public static ulong ParseCount(string text) =>
+        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw new FormatException($"\"{text}\" is not a non-negative integer");
+
+    /// <summary>One of a few words; null when it was not given.</summary>
+    public string? Choice(string flag, params string[] allowed)
+    {
+        if (Text(flag) is not { } text || allowed.Contains(text, StringComparer.Ordinal))
+            return Text(flag);
+        var hint = Suggestions.DidYouMean(text, allowed);
+        throw CliException.Usage($"{flag} {text}: use one of {string.Join(", ", allowed)}", InCommand, hint);
+    }
+
+    /// <summary>What --filter asks for.</summary>
+    /// <param name="allowed">keys this list understands; empty = leave that to the server</param>
+    public IReadOnlyList<KeyValuePair<string, string>> Filters(params string[] allowed) =>
+        ParseEach("--filter", text => FilterSyntax.Parse(text, allowed));
+
+    /// <summary>Runs a parser and says which flag its complaint is about.</summary>
+    public T Read<T>(string flag, string text, Func<string, T> parse)
+    {
+        try
+        {
+            return parse(text);
+        }
+        catch (FormatException e)
+        {
+            throw CliException.Usage(
+                $"invalid {flag}: {e.Message}", $"in {flag} {text}", $"See: swarmnet {command.Path} --help");
+        }
+    }
+
+    private bool IsReport => command.Path.Split(' ') switch
+    {
+        ["explain", _] => Text("--format") != "json",
+        ["volume" or "certificate" or "node", "inspect"] => IsGiven("--pretty"),
+        ["volume", "backup"] => IsGiven("--show"),
+        ["service", "create"] => IsGiven("--dry-run"),
+        _ => false,
+    };
+
+    private TextWriter WithHints(TextWriter output) =>
+        Hints.IsEmpty ? output : new HintWriter(output, Hints with { IsAboutHost = false });
+
+    private string InCommand => $"in \"swarmnet {command.Path}\"";
+
+    public void Dispose()
+    {
+        foreach (var other in _namespaces.Values)
+            other.Dispose();
+        _client?.Dispose();
+        if (!_sharesTransport)
+            _address?.Transport?.Dispose();
+    }
+}

@@ -1,0 +1,30 @@
+using System.ComponentModel;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>Runs the user's <c>docker</c> command, which knows their contexts, builders and credentials.</summary>
+internal static class LocalDocker
+{
+    /// <param name="output">receives the standard output; standard error goes to the user</param>
+    /// <returns>the exit code</returns>
+    public static async Task<int> RunAsync(IReadOnlyList<string> arguments, Stream output, CancellationToken ct)
+    {
+        using var process = Start(arguments);
+        return await process.RunAsync("", token => process.Output.BaseStream.CopyToAsync(output, token), ct);
+    }
+
+    private static ChildProcess Start(IReadOnlyList<string> arguments)
+    {
+        try
+        {
+            return ChildProcess.Start(ChildProcess.Piped("docker", arguments, inheritsErrors: true));
+        }
+        catch (Win32Exception e)
+        {
+            throw new CliException(
+                ExitCode.Failed, $"cannot run docker: {e.Message}", null,
+                "Install the Docker CLI, or push an archive: swarmnet image push --input FILE");
+        }
+    }
+}

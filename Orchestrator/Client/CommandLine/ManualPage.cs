@@ -1,0 +1,82 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>Every command on one page for man(1), made of the texts of their help.</summary>
+internal static class ManualPage
+{
+    /// <param name="hosts">commands of the host itself</param>
+    public static void Write(TextWriter output, string version, CommandEntry root, IEnumerable<Command> hosts)
+    {
+        output.WriteLine($".TH SWARMNET 1 \"\" \"swarmnet {version}\" \"User Commands\"");
+        output.WriteLine(".SH NAME");
+        output.WriteLine($"swarmnet \\- {Text(root.Summary.TrimEnd('.'))}");
+        output.WriteLine(".SH SYNOPSIS");
+        output.WriteLine(".B swarmnet");
+        output.WriteLine("[\\fB\\-H\\fR \\fIADDRESS\\fR] \\fICOMMAND\\fR [\\fIOPTION\\fR...] [\\fIARGUMENT\\fR...]");
+        WriteRows(output, "OPTIONS", HelpWriter.Globals);
+        output.WriteLine(".SH COMMANDS");
+        foreach (var host in hosts.Where(host => !host.Hidden))
+            WriteCommand(output, host, host.Name);
+        WriteEntries(output, root, []);
+        WriteRows(output, "EXIT STATUS", HelpWriter.ExitCodes);
+    }
+
+    /// <param name="written">a command that has two names is described once</param>
+    private static void WriteEntries(TextWriter output, CommandEntry group, HashSet<Func<CliCommand>> written)
+    {
+        foreach (var entry in group.Children.Where(entry => !entry.Hidden))
+            if (entry.Build is null)
+                WriteEntries(output, entry, written);
+            else if (written.Add(entry.Build) && entry.Build() is var command)
+                WriteCommand(output, command, command.Path);
+    }
+
+    private static void WriteCommand(TextWriter output, Command command, string path)
+    {
+        var own = command as CliCommand;
+        var options = command.Options.Count > 0 ? " [OPTION...]" : "";
+        output.WriteLine($".SS {Text($"swarmnet {path}{options} {own?.Usage}".TrimEnd())}");
+        output.WriteLine(Text(command.Description ?? ""));
+        if (own?.Examples is { Count: > 0 } examples)
+        {
+            output.WriteLine(".PP\n.EX");
+            foreach (var example in examples)
+                output.WriteLine(Text(example));
+            output.WriteLine(".EE");
+        }
+        foreach (var sub in command.Subcommands.Where(sub => !sub.Hidden))
+            WriteRow(output, sub.Name, sub.Description ?? "");
+        foreach (var section in HelpWriter.SectionsOf(command))
+        {
+            if (section.Key != FlagSection.None)
+                output.WriteLine($".PP\n{Text(section.Key.Title())}:");
+            foreach (var (name, text) in section.Select(HelpWriter.Describe))
+                WriteRow(output, name.Trim(), text);
+        }
+    }
+
+    private static void WriteRows(TextWriter output, string title, IEnumerable<KeyValuePair<string, string>> rows)
+    {
+        output.WriteLine($".SH \"{title}\"");
+        foreach (var (name, text) in rows)
+            WriteRow(output, name, text);
+    }
+
+    private static void WriteRow(TextWriter output, string name, string text) =>
+        output.WriteLine(string.Create(
+            CultureInfo.InvariantCulture, $".TP\n\\fB{Text(name)}\\fR\n{Text(text.Replace('\n', ' '))}"));
+
+    /// <summary>
+    /// Shown as it is: no request, no escape, and no sign that man makes a typographic one of, which a shell would not
+    /// know in a copied command.
+    /// </summary>
+    private static string Text(string text)
+    {
+        var plain = new StringBuilder(text).Replace("\\", "\\e").Replace("-", "\\-").Replace("'", "\\(aq")
+            .Replace("`", "\\(ga").Replace("^", "\\(ha").Replace("~", "\\(ti").ToString();
+        return plain.StartsWith('.') ? $"\\&{plain}" : plain;
+    }
+}

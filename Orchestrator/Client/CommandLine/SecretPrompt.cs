@@ -1,0 +1,36 @@
+using System.Text;
+
+namespace Orchestrator.Client.CommandLine;
+
+/// <summary>Reads a line from the terminal that the terminal does not show.</summary>
+internal static class SecretPrompt
+{
+    /// <returns>null when there is no terminal, or the user gave up</returns>
+    public static string? Ask(string prompt)
+    {
+        if (Console.IsInputRedirected || Console.IsErrorRedirected)
+            return null;
+        Console.Error.Write(prompt);
+        var line = new StringBuilder();
+        while (true)
+        {
+            var key = Console.ReadKey(intercept: true);
+            switch (key.Key)
+            {
+                case ConsoleKey.Enter:
+                    Console.Error.WriteLine();
+                    return line.ToString();
+                case ConsoleKey.Escape:
+                    Console.Error.WriteLine();
+                    return null;
+                case ConsoleKey.Backspace:
+                    line.Length = Math.Max(0, line.Length - 1);
+                    break;
+                default:
+                    if (!char.IsControl(key.KeyChar))
+                        line.Append(key.KeyChar);
+                    break;
+            }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using System.Globalization;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Commands.Access;
+
+internal static class AuditCommand
+{
+    private static readonly string[] Shown = ["Time", "User", "From", "Namespace", "Action", "Target", "Result"];
+
+    public static CliCommand Build() => new(
+        "audit", "Search the audit logs of all managers for changes, sessions and denials.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet audit --since 24h", "swarmnet audit --user dev --search exec",
+            "swarmnet audit --result denied --format json",
+        ],
+        Flags =
+        [
+            Flag.Text("--since", "Show entries since a timestamp or a duration ago, such as 24h", "time"),
+            Flag.Text("--until", "Show entries until a timestamp or a duration ago", "time"),
+            Flag.Text("--user", "Show only the entries of this user", "user"),
+            Flag.Text("--result", "Show only this result: ok, failed, denied, started, aborted or dropped", "result"),
+            Flag.Text("--search", "Show entries whose action, target, request or address contains this text", "text"),
+            Flag.Text("--node", "Search this node instead of the managers", "node"),
+            Flag.Text("--limit", "Number of newest entries to show (default 100)", "number", "-n"),
+            Flag.Format("table, json, or a template like '{{.User}}'"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var result = await run.Api.SearchAuditAsync(
+        [
+            ("since", Time("--since")), ("until", Time("--until")), ("user", run.Text("--user")),
+            ("result", run.Text("--result")), ("search", run.Text("--search")), ("node", run.Text("--node")),
+            ("limit", run.Count("--limit")?.ToString(CultureInfo.InvariantCulture)),
+        ], ct);
+        new ListView<AuditEntryDto>(
+            [
+                new("Time", "TIME", entry =>
+                    entry.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)),
+                new("Node", "NODE", entry => entry.Node),
+                new("User", "USER", entry => entry.User),
+                new("From", "FROM", entry => entry.From),
+                new("Namespace", "NAMESPACE", entry => entry.Namespace),
+                new("Action", "ACTION", entry => entry.Action),
+                new("Target", "TARGET", entry => entry.Target),
+                new("Request", "REQUEST", entry => entry.Request),
+                new("Result", "RESULT", entry => entry.Result),
+                new("Status", "STATUS", entry => entry.Status.ToString(CultureInfo.InvariantCulture)),
+            ], Shown).Write(run.Out, result.Entries, run.Text("--format"));
+        await run.Out.FlushAsync(ct);
+        foreach (var warning in result.Warnings)
+            run.Error.WriteLine($"Warning: {warning}");
+        // A script must not take an incomplete search for proof that nothing happened.
+        return result.Warnings.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
+
+        string? Time(string flag) =>
+            run.Text(flag) is { } text ? run.Read(flag, text, value => TimeSyntax.ParseSince(value, run.Now)) : null;
+    }
+}

@@ -1,0 +1,115 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.WebUi;
+
+namespace Orchestrator.Client.Commands.Access;
+
+/// <summary><c>user create</c>, <c>user issue</c> and <c>user revoke</c>.</summary>
+internal static class CredentialCommands
+{
+    public const string RoleSyntax = "ROLE, ROLE:NAMESPACE, or ROLE:* for all namespaces";
+
+    private static IEnumerable<Option> IssueFlags =>
+    [
+        Flag.Switch("--token", "Issue a bearer token instead of a client certificate, and print it"),
+        Flag.Text("--for", "Lifetime of the credential (default 8760h, or 2160h for a token)", "duration"),
+        Flag.Text("--output", "Context file to write, or - for standard output (default USER.context)", "file", "-o"),
+        Flag.Switch("--force", "Replace the context file if it exists"),
+    ];
+
+    public static CliCommand BuildCreate() => new(
+        "user create", "Create a user, and write a context file for swarmnet and docker.", (run, ct) =>
+            run.List("--role").Count == 0
+                ? throw CliException.Usage(
+                    "a user needs a role", null, "Add --role viewer, deployer, operator or admin.")
+                : IssueAsync(run, "", request => run.Api.CreateUserAsync(
+                    new UserRequestDto { Name = run.Arguments[0], Roles = run.List("--role"), Credential = request },
+                    ct), ct))
+    {
+        Examples =
+        [
+            "swarmnet user create dev --role deployer",
+            "swarmnet user create lead --role operator:shop --role 'viewer:*'",
+            "swarmnet user create ci --role deployer:shop --token",
+        ],
+        Usage = "NAME",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Flags = [Flag.List("--role", $"Grant a role: {RoleSyntax}", "role"), .. IssueFlags],
+    };
+
+    public static CliCommand BuildIssue() => new(
+        "user issue", "Issue another certificate or token to a user.", (run, ct) => IssueAsync(
+            run, run.Text("--default-namespace") ?? "",
+            request => run.Api.IssueCredentialAsync(run.Arguments[0], request, ct), ct))
+    {
+        Examples = ["swarmnet user issue dev -o laptop.context", "swarmnet user issue dev --token --for 12h"],
+        Usage = "USER",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = AccessClient.UserKind,
+        Flags =
+        [
+            Flag.Text("--default-namespace", "Namespace for clients that select none, such as docker", "name"),
+            .. IssueFlags,
+        ],
+    };
+
+    public static CliCommand BuildRevoke() => new(
+        "user revoke", "Revoke credentials of a user, and end their open streams.", async (run, ct) =>
+        {
+            if (run.IsOn("--all") == run.Arguments.Count > 1)
+                throw CliException.Usage(
+                    "specify either credential IDs or --all", null, $"See: swarmnet user inspect {run.Arguments[0]}");
+            foreach (var id in run.Arguments.Skip(1).DefaultIfEmpty("all"))
+            {
+                await run.Api.RevokeCredentialAsync(run.Arguments[0], id, ct);
+                run.Out.WriteLine(run.IsOn("--all") ? run.Arguments[0] : id);
+            }
+            return ExitCode.Ok;
+        })
+    {
+        Examples = ["swarmnet user revoke dev 3k2v9x0c8a7m5q1w4e6r8t0y2", "swarmnet user revoke --all dev"],
+        Usage = "USER [ID...]",
+        MinArguments = 1,
+        MaxArguments = CliCommand.Unlimited,
+        Completes = AccessClient.UserKind,
+        Flags = [Flag.Switch("--all", "Revoke all credentials of the user")],
+    };
+
+    private static async Task<int> IssueAsync(
+        Invocation run, string space, Func<CredentialRequestDto, Task<IssuedCredentialDto>> issue, CancellationToken ct)
+    {
+        var isToken = run.IsOn("--token");
+        var request = new CredentialRequestDto
+        {
+            Kind = isToken ? CredentialKinds.Token : CredentialKinds.Certificate,
+            Seconds = run.Parse("--for", WebUiCommand.ParseSeconds) ?? 0,
+            Namespace = space,
+        };
+        var path = run.Text("--output") ?? (isToken ? null : $"{run.Arguments[0].Replace('/', '_')}.context");
+        if (path == "-" && run.Context.OutIsTerminal)
+            throw CliException.Usage("a context file is binary: redirect the output, or name a file");
+        // Before the request, because the credential is sent only once.
+        using var file = path is null or "-" ? null : run.Context.CreateFile(path, run.IsOn("--force"));
+        var issued = await issue(request);
+        run.Error.WriteLine($"Issued {request.Kind} {issued.Id} to {issued.User} ({string.Join(", ", issued.Roles)}), "
+            + $"valid until {issued.ExpiresAt:yyyy-MM-dd HH:mm} UTC.");
+        if (issued.Warning is { } warning)
+            run.Error.WriteLine($"Warning: {warning}");
+        if (path is null)
+        {
+            run.Out.WriteLine(issued.Token);
+            return ExitCode.Ok;
+        }
+        var output = file?.Stream ?? run.Context.OpenOutput();
+        await output.WriteAsync(issued.Context, ct);
+        await output.FlushAsync(ct);
+        if (file is null)
+            return ExitCode.Ok;
+        file.Publish();
+        run.Error.WriteLine($"The file is a secret, and leads to {string.Join(", ", issued.Hosts)}. Import it with:\n"
+            + $"    swarmnet context import NAME {path}" + (isToken ? "" : $"\n    docker context import NAME {path}"));
+        run.Out.WriteLine(path);
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,50 @@
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Access;
+
+internal static class IdentityCommands
+{
+    public static CliCommand BuildWhoAmI() => new("whoami", "Show your user, namespace and roles.", async (run, ct) =>
+    {
+        new ListView<IdentityDto>(
+            [
+                new("Name", "USER", identity => identity.Name),
+                new("Namespace", "NAMESPACE", identity => identity.Namespace),
+                new("Roles", "ROLES", identity => string.Join(", ", identity.Roles)),
+                new("ExpiresAt", "EXPIRES", identity =>
+                    identity.ExpiresAt is { } end ? $"{end:yyyy-MM-dd HH:mm} UTC" : "never"),
+            ], ["Name", "Namespace", "Roles", "ExpiresAt"])
+            .Write(run.Out, [await run.Api.GetIdentityAsync(null, null, null, ct)], run.Text("--format"));
+        return ExitCode.Ok;
+    })
+    {
+        Examples = ["swarmnet whoami"], Flags = [Flag.Format()],
+    };
+
+    public static CliCommand BuildCanI() => new(
+        "can-i", "Check a permission: print yes and exit with 0, or print no and exit with 1.", async (run, ct) =>
+        {
+            if (run.Arguments.Count != (run.IsOn("--list") ? 0 : 2))
+                throw CliException.Usage("specify either VERB KIND or --list", null, "See: swarmnet can-i --help");
+            var identity = await run.Api.GetIdentityAsync(
+                run.Text("--user"), run.Arguments.ElementAtOrDefault(0), run.Arguments.ElementAtOrDefault(1), ct);
+            if (run.IsOn("--list"))
+            {
+                RoleCommands.WritePermissions(run.Out, identity.Permissions);
+                return ExitCode.Ok;
+            }
+            run.Out.WriteLine(identity.Allowed is true ? "yes" : "no");
+            return identity.Allowed is true ? ExitCode.Ok : ExitCode.Failed;
+        })
+    {
+        Examples =
+            ["swarmnet can-i update service", "swarmnet can-i --user dev use host-mount", "swarmnet can-i --list"],
+        Usage = "[VERB KIND]",
+        MaxArguments = 2,
+        Flags =
+        [
+            Flag.Switch("--list", "List all granted permissions"),
+            Flag.Text("--user", "Check for this user instead of yourself", "user"),
+        ],
+    };
+}

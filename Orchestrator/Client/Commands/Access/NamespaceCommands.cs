@@ -1,0 +1,113 @@
+using System.CommandLine;
+using System.Globalization;
+using Orchestrator.Client.Commands.Queues;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Access;
+
+internal static class NamespaceCommands
+{
+    private const string Unlimited = "none";
+
+    private static IEnumerable<Option> SettingFlags =>
+    [
+        Flag.Text("--quota-cpu", $"Maximum sum of the tasks' CPU limits, or {Unlimited}", "decimal"),
+        Flag.Text("--quota-memory", $"Maximum sum of the tasks' memory limits, or {Unlimited}", "bytes"),
+        Flag.Text("--quota-tasks", $"Maximum number of tasks, or {Unlimited}", "number"),
+        Flag.Text("--quota-ports", $"Maximum number of published ports, or {Unlimited}", "number"),
+        .. QueueFlags.All,
+    ];
+
+    public static CliCommand BuildCreate() => new("namespace create", "Create a namespace.", async (run, ct) =>
+    {
+        await run.Api.CreateNamespaceAsync(await RequestOfAsync(run, ct), ct);
+        run.Out.WriteLine(run.Arguments[0]);
+        return ExitCode.Ok;
+    })
+    {
+        Examples = ["swarmnet namespace create shop", "swarmnet namespace create --quota-memory 16g staging"],
+        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = SettingFlags,
+    };
+
+    public static CliCommand BuildUpdate() => new(
+        "namespace update", "Change the quota or the queue settings of a namespace. A lower quota stops no task.",
+        async (run, ct) =>
+        {
+            var request = await RequestOfAsync(run, ct);
+            if (request.Quota == new QuotaDto() && request.Queue is null)
+                throw CliException.Usage("nothing to change", null, "See: swarmnet namespace update --help");
+            await run.Api.UpdateNamespaceAsync(request, ct);
+            run.Out.WriteLine(run.Arguments[0]);
+            return ExitCode.Ok;
+        })
+    {
+        Examples =
+        [
+            "swarmnet namespace update --quota-tasks 50 --quota-cpu none shop",
+            "swarmnet namespace update --guarantee-cpu 25% --weight 2 --reclaim guarantee shop",
+        ],
+        Usage = "NAMESPACE", MinArguments = 1, MaxArguments = 1, Completes = AccessClient.NamespaceKind,
+        Flags = SettingFlags,
+    };
+
+    public static CliCommand BuildList() => new(
+        "namespace ls", "List your namespaces, with their usage and quotas.", async (run, ct) =>
+        {
+            new ListView<NamespaceDto>(
+                [
+                    new("Name", "NAME", space => space.Name),
+                    Usage("CPU", quota => quota.NanoCpus, cpus => $"{cpus / 1e9:0.###}"),
+                    Usage("Memory", quota => quota.MemoryBytes, bytes => $"{bytes / 1048576.0:0.#}MiB"),
+                    Usage("Tasks", quota => quota.Tasks, count => $"{count}"),
+                    Usage("Ports", quota => quota.Ports, count => $"{count}"),
+                ], ["Name", "CPU", "Memory", "Tasks", "Ports"])
+                .Write(run.Out, await run.Api.ListNamespacesAsync(ct), run.Text("--format"));
+            return ExitCode.Ok;
+        })
+    {
+        Examples = ["swarmnet namespace ls"], Flags = [Flag.Format()],
+    };
+
+    public static CliCommand BuildRemove() => new(
+        "namespace rm", "Remove namespaces that hold no objects and in which nobody has a role.",
+        (run, ct) => BatchRun.EachAsync(run, async name =>
+        {
+            await run.Api.RemoveNamespaceAsync(name, ct);
+            run.Out.WriteLine(name);
+        }))
+    {
+        Examples = ["swarmnet namespace rm shop"], Names = AccessClient.NamespaceKind,
+    };
+
+    /// <summary><c>3/10</c>, or <c>3</c> without a quota.</summary>
+    private static Column<NamespaceDto> Usage(
+        string field, Func<QuotaDto, long?> read, Func<long, FormattableString> format) =>
+        new(field, field.ToUpperInvariant(), space => string.Join('/',
+            new[] { read(space.Used ?? new()) ?? 0, read(space.Quota) }.OfType<long>()
+                .Select(value => format(value).ToString(CultureInfo.InvariantCulture))));
+
+    private static async Task<NamespaceDto> RequestOfAsync(Invocation run, CancellationToken ct)
+    {
+        var request = new NamespaceDto
+        {
+            Name = run.Arguments[0],
+            Quota = new QuotaDto
+            {
+                NanoCpus = Limit("--quota-cpu", SizeSyntax.ParseNanoCpus),
+                MemoryBytes = Limit("--quota-memory", SizeSyntax.ParseBytes),
+                Tasks = Limit("--quota-tasks", Count),
+                Ports = Limit("--quota-ports", Count),
+            },
+            Queue = QueueFlags.Read(run),
+        };
+        if (request.Queue is not null)
+            await run.Api.ListQueuesAsync(ct); // fails on an older daemon, which would ignore the settings
+        return request;
+
+        long? Limit(string flag, Func<string, long> parse) => run.Parse(flag, text => text == Unlimited ? -1
+            : parse(text) is >= 0 and var limit ? limit
+            : throw new FormatException($"a quota must not be negative: use {Unlimited} to remove it"));
+
+        static long Count(string text) => long.CreateSaturating(Invocation.ParseCount(text));
+    }
+}

@@ -1,0 +1,96 @@
+using System.CommandLine;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Access;
+
+internal static class RoleCommands
+{
+    private static IEnumerable<Option> RuleFlags =>
+    [
+        Flag.List("--allow", "Add permissions: VERBS:KINDS, such as read,update:service or '*:secret'", "rule"),
+        Flag.List("--from", "Add the present permissions of another role", "role"),
+        Flag.List("--remove", "Remove permissions, after all additions: VERBS:KINDS", "rule"),
+    ];
+
+    public static CliCommand BuildCreate() => new("role create", "Create a custom role.", async (run, ct) =>
+    {
+        await run.Api.CreateRoleAsync(RequestOf(run), ct);
+        run.Out.WriteLine(run.Arguments[0]);
+        return ExitCode.Ok;
+    })
+    {
+        Examples =
+        [
+            "swarmnet role create releaser --from viewer --allow update,rollback:service",
+            "swarmnet role create no-shell --from deployer --remove '*:exec,port-forward,task-archive'",
+        ],
+        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = RuleFlags,
+    };
+
+    public static CliCommand BuildUpdate() => new(
+        "role update", "Add or remove permissions of a custom role.", async (run, ct) =>
+        {
+            var request = RequestOf(run);
+            if (request.Allow.Count + request.From.Count + request.Remove.Count == 0)
+                throw CliException.Usage("nothing to change: use --allow, --from or --remove");
+            await run.Api.UpdateRoleAsync(request, ct);
+            run.Out.WriteLine(run.Arguments[0]);
+            return ExitCode.Ok;
+        })
+    {
+        Examples = ["swarmnet role update --allow create:exec releaser"],
+        Usage = "ROLE", MinArguments = 1, MaxArguments = 1, Completes = AccessClient.RoleKind, Flags = RuleFlags,
+    };
+
+    public static CliCommand BuildList() => new("role ls", "List the roles.", async (run, ct) =>
+    {
+        new ListView<RoleDto>(
+            [
+                new("Name", "NAME", role => role.Name),
+                new("Type", "TYPE", role => role.BuiltIn ? "built-in" : "custom"),
+                new("Permissions", "PERMISSIONS", role => Invariantly.Text((ulong)role.Permissions.Count)),
+            ], ["Name", "Type", "Permissions"]).Write(run.Out, await run.Api.ListRolesAsync(ct), run.Text("--format"));
+        return ExitCode.Ok;
+    })
+    {
+        Examples = ["swarmnet role ls"], Flags = [Flag.Format()],
+    };
+
+    public static CliCommand BuildInspect() => new(
+        "role inspect", "Show the permissions of roles.", (run, ct) => InspectRun.ShowAsync(
+            run, name => run.Api.InspectRoleAsync(name, ct), role =>
+            {
+                new PrettyText(run.Out).Line("Name", role.Name);
+                WritePermissions(run.Out, role.Permissions);
+            }))
+    {
+        Examples = ["swarmnet role inspect --pretty deployer"],
+        Names = AccessClient.RoleKind,
+        Flags = InspectRun.Flags("{{.Permissions}}"),
+    };
+
+    public static CliCommand BuildRemove() => new(
+        "role rm", "Remove custom roles that nobody has.", (run, ct) => BatchRun.EachAsync(run, async name =>
+        {
+            await run.Api.RemoveRoleAsync(name, ct);
+            run.Out.WriteLine(name);
+        }))
+    {
+        Examples = ["swarmnet role rm releaser"], Names = AccessClient.RoleKind,
+    };
+
+    /// <param name="permissions">each as <c>VERB KIND</c></param>
+    public static void WritePermissions(TextWriter output, IEnumerable<string> permissions)
+    {
+        var table = new TextTable();
+        table.Add("KIND", "VERBS");
+        foreach (var kind in permissions.Select(text => text.Split(' ')).GroupBy(words => words[^1], words => words[0]))
+            table.Add(kind.Key, string.Join(", ", kind));
+        table.WriteTo(output);
+    }
+
+    private static RoleRequestDto RequestOf(Invocation run) => new()
+    {
+        Name = run.Arguments[0], From = run.List("--from"), Allow = run.List("--allow"), Remove = run.List("--remove"),
+    };
+}

@@ -1,0 +1,63 @@
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Backups;
+
+/// <summary>The output of <c>volume backup --show</c>, and the backup column of <c>volume ls</c>.</summary>
+internal static class BackupReport
+{
+    private static readonly string[] Shown = ["Volume", "Operation", "Started", "State", "Snapshot", "Message"];
+
+    /// <param name="status">null without a policy</param>
+    public static string Summary(BackupStatusDto? status, DateTimeOffset now) => status is null ? ""
+        : (status.LastBackup is { } last ? Ages.Ago(last, now) : "never")
+            + (status.Overdue ? " (overdue)" : status.Error is not null ? " (last attempt failed)" : "");
+
+    public static string Short(string? snapshot) => snapshot is null ? "" : snapshot[..Math.Min(8, snapshot.Length)];
+
+    public static void Write(Invocation run, BackupPolicyDto? policy, IReadOnlyList<BackupRunDto> runs, string volume)
+    {
+        if (policy is null && runs.Count == 0)
+            throw new CliException(ExitCode.NotFound,
+                $"{(volume.Length > 0 ? $"volume {volume}" : "the cluster state")} has no backup policy");
+        if (policy is not null)
+            Write(new PrettyText(run.Out), policy, run.Now);
+        if (runs.Count == 0)
+            return;
+        run.Out.WriteLine();
+        Column<BackupRunDto>[] columns =
+        [
+            new("Volume", "VOLUME", one => one.Volume.Length > 0 ? one.Volume : "(cluster)"),
+            new("Operation", "OPERATION", one => one.Operation),
+            new("Started", "STARTED", one => Ages.Ago(one.CreatedAt, run.Now)),
+            new("State", "STATE", one => one.Phase),
+            new("Snapshot", "SNAPSHOT", one => Short(one.Snapshot)),
+            new("Message", "MESSAGE", one => one.Error ?? one.Waiting ?? one.Warning ?? ""),
+        ];
+        new ListView<BackupRunDto>(columns, Shown).Write(run.Out, runs, format: null);
+    }
+
+    private static void Write(PrettyText text, BackupPolicyDto policy, DateTimeOffset now)
+    {
+        var repository = policy.Repository;
+        (string Unit, int Count)[] keep =
+        [
+            ("last", policy.KeepLast), ("hourly", policy.KeepHourly), ("daily", policy.KeepDaily),
+            ("weekly", policy.KeepWeekly), ("monthly", policy.KeepMonthly),
+        ];
+        var rules = string.Join(", ", keep.Where(rule => rule.Count > 0).Select(rule => $"{rule.Unit} {rule.Count}"));
+        text.Line("Policy of", policy.Volume.Length > 0 ? policy.Volume : "the cluster state");
+        text.Line("Repository", repository.Location);
+        string?[] secrets = [repository.PasswordSecret, repository.AccessKeySecret, repository.SecretKeySecret];
+        text.List("Secrets", secrets.OfType<string>());
+        text.Line("Consistency", policy.Consistency);
+        text.Line("Command", policy.Command is { } words ? string.Join(' ', words) : null);
+        text.Line("Max downtime", policy.MaxDowntime is { } limit ? DurationSyntax.Format(limit) : null);
+        text.Line("Schedule", policy.Schedule is { } cron ? $"{cron} ({policy.TimeZone ?? "UTC"})" : "manual");
+        text.Line("Keep", rules.Length > 0 ? rules : "all snapshots");
+        if (policy.Status is [{ NextBackup: { } next }, ..])
+            text.Line("Next backup", $"in {Ages.Describe(next - now).ToLowerInvariant()}");
+        foreach (var status in policy.Status ?? [])
+            text.Line("Last backup",
+                Summary(status, now) + (status.Volume == policy.Volume ? "" : $": {status.Volume}"));
+    }
+}

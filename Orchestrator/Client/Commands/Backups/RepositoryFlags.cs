@@ -1,0 +1,62 @@
+using System.CommandLine;
+
+namespace Orchestrator.Client.Commands.Backups;
+
+/// <summary>The flags and the argument that the backup commands share.</summary>
+internal static class RepositoryFlags
+{
+    public static Option[] Create() =>
+    [
+        Flag.Text("--repository", "restic repository: an absolute folder or s3:https://HOST/BUCKET", "location"),
+        Flag.Text("--password-secret", "Secret with the repository's password", "secret"),
+        Flag.Text("--access-key-secret", "Secret with the S3 access key ID", "secret"),
+        Flag.Text("--secret-key-secret", "Secret with the S3 secret access key", "secret"),
+        Flag.Text("--region", "S3 region, if the server needs one", "name"),
+        Flag.Text("--repository-ca", "PEM file with the CA certificates of the S3 server", "path"),
+    ];
+
+    public static bool AreGiven(Invocation run) => Create().Any(flag => run.IsGiven(flag.Name));
+
+    /// <returns>null if no flag was given</returns>
+    public static BackupRepositoryDto? Read(Invocation run) => AreGiven(run) ? Apply(run, new()) : null;
+
+    public static BackupRepositoryDto Apply(Invocation run, BackupRepositoryDto old)
+    {
+        var location = run.Text("--repository") ?? old.Location;
+        var kept = location.StartsWith('/') ? new BackupRepositoryDto { PasswordSecret = old.PasswordSecret } : old;
+        return new BackupRepositoryDto
+        {
+            Location = location,
+            PasswordSecret = run.Text("--password-secret") ?? kept.PasswordSecret,
+            AccessKeySecret = run.Text("--access-key-secret") ?? kept.AccessKeySecret,
+            SecretKeySecret = run.Text("--secret-key-secret") ?? kept.SecretKeySecret,
+            Region = run.Text("--region") ?? kept.Region,
+            CaCertificates = run.Text("--repository-ca") is { } path ? ReadFile(run, path) : kept.CaCertificates,
+        };
+    }
+
+    /// <returns>the volume's name; empty for the cluster state</returns>
+    public static string VolumeOrCluster(Invocation run) => (run.Arguments, run.IsOn("--cluster")) switch
+    {
+        ([], true) => "",
+        ([{ Length: > 0 } name], false) => name,
+        _ => throw CliException.Usage("give either the name of a volume or --cluster"),
+    };
+
+    public static IReadOnlyList<string>? Command(Invocation run) => run.Text("--command") is not { } text ? null
+        : run.Read("--command", text, ShellWords.Split) is [_, ..] words ? words
+        : throw CliException.Usage("--command is empty");
+
+    private static string ReadFile(Invocation run, string path)
+    {
+        try
+        {
+            return path.Length == 0 ? "" : SavedText.Decode(run.Context.ReadFile(path)) is { Length: > 0 } text ? text
+                : throw new FormatException("the file is empty");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            throw CliException.Usage($"cannot read the CA certificates: {e.Message}", $"in --repository-ca {path}");
+        }
+    }
+}

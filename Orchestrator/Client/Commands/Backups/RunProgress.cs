@@ -1,0 +1,95 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Backups;
+
+/// <summary>Follows backups and restores until they end. They continue if the command is interrupted.</summary>
+internal static class RunProgress
+{
+    private const int BarWidth = 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    public static async Task<int> FollowAsync(
+        Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
+    {
+        foreach (var warning in started.Warnings)
+            run.Error.WriteLine($"Warning: {warning}.");
+        if (run.IsOn("--detach"))
+        {
+            run.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
+            return ExitCode.Ok;
+        }
+        var (open, code, shown) = (started.Runs.Select(one => one.Id).ToHashSet(), ExitCode.Ok, "");
+        var redraws = run.Context is { ErrorIsTerminal: true, IsDumb: false };
+        var erase = redraws ? "\r\e[K" : "";
+        var poller = new Poller(run.Context.Clock, PollInterval, line => run.Error.WriteLine(erase + line));
+        await poller.UntilAsync(async () =>
+        {
+            var runs = (await run.Api.ListBackupRunsAsync(volume, ct)).Where(one => open.Contains(one.Id)).ToList();
+            run.Error.Write(erase);
+            if (runs.Count < open.Count)
+                throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
+            foreach (var ended in runs.Where(one => one.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed))
+                if (open.Remove(ended.Id) && !Report(run, ended))
+                    code = ExitCode.Failed;
+            if (runs.Where(one => open.Contains(one.Id)).MinBy(one => one.Waiting is not null) is not { } current)
+                return true;
+            var line = $"{NameOf(current)}: {StepOf(current)}";
+            if (redraws)
+                run.Error.Write(Fitted(line + BarOf(current), run.Context.TerminalSize().Width));
+            else if (line != shown)
+                run.Error.WriteLine(shown = line);
+            return false;
+        }, ct);
+        return code;
+    }
+
+    /// <returns>whether it succeeded</returns>
+    private static bool Report(Invocation run, BackupRunDto ended)
+    {
+        if (ended.Warning is { } warning)
+            run.Error.WriteLine($"Warning: {warning}.");
+        if (ended.Phase == BackupRunDto.Failed)
+        {
+            new CliException(ExitCode.Failed, $"the {ended.Operation} of {NameOf(ended)} failed: {ended.Error}")
+                .WriteTo(run.Error);
+            return false;
+        }
+        var downtime = ended.Downtime > 0
+            ? FormattableString.Invariant($"; tasks were stopped for {ended.Downtime / 1e9:0.0} s")
+            : "";
+        run.Error.WriteLine($"{NameOf(ended)}: {(ended.Operation == "restore" ? "restored" : "saved")} "
+            + $"{Amounts.OfBytes(ended.BytesDone)}{(ended.Node is { } node ? $" on node {node}" : "")}{downtime}");
+        if (ended.Together is { Count: > 0 } others)
+            run.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
+        run.Out.WriteLine(BackupReport.Short(ended.Snapshot));
+        return true;
+    }
+
+    private static string NameOf(BackupRunDto run) => run.Volume.Length > 0 ? run.Volume : "the cluster state";
+
+    private static string StepOf(BackupRunDto run) => run.Phase switch
+    {
+        _ when run.Waiting is { } reason => $"waiting: {reason}",
+        "preparing" => "opening the repository",
+        "precopying" => "uploading while the tasks run",
+        "stopping" => "stopping the tasks",
+        "saving" => "saving the snapshot",
+        "pruning" => "removing old snapshots",
+        "restoring" => "downloading into a new copy",
+        "importing" => "running the restore command",
+        var other => other,
+    };
+
+    private static string BarOf(BackupRunDto run)
+    {
+        if (run.BytesDone == 0 || run.Phase is "stopping" or "pruning")
+            return "";
+        if (run.BytesTotal == 0)
+            return $" {Amounts.OfBytes(run.BytesDone)}";
+        var filled = new string('=', (int)(BarWidth * Math.Min(1.0, (double)run.BytesDone / run.BytesTotal)));
+        return $" [{filled,-BarWidth}] {Amounts.OfBytes(run.BytesDone)} of {Amounts.OfBytes(run.BytesTotal)}";
+    }
+
+    private static string Fitted(string line, int width) => line[..Math.Clamp(width - 1, 0, line.Length)];
+}

@@ -1,0 +1,101 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Backups;
+
+/// <summary><c>volume snapshots</c> and <c>volume restore</c>.</summary>
+internal static class SnapshotCommands
+{
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(5);
+    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Note"];
+
+    public static CliCommand BuildList() => new(
+        "volume snapshots", "List the snapshots of a volume in its backup repository, oldest first.", ListAsync)
+    {
+        Examples =
+        [
+            "swarmnet volume snapshots shop_data",
+            "swarmnet volume snapshots --repository /mnt/backups --password-secret restic shop_data",
+        ],
+        Usage = "[VOLUME]",
+        MaxArguments = 1,
+        Completes = VolumeClient.Kind,
+        Flags =
+        [
+            .. RepositoryFlags.Create(),
+            Flag.Switch("--cluster", "List the snapshots of the cluster's own state"),
+            Flag.Text("--node", "Run restic on this node (default: the volume's node, or the manager)", "node"),
+            Flag.Format(), Flag.Quiet(),
+        ],
+    };
+
+    public static CliCommand BuildRestore() => new(
+        "volume restore", "Restore a volume, and those saved with it, into new copies. The old copies are kept.",
+        RestoreAsync)
+    {
+        Examples =
+        [
+            "swarmnet volume restore shop_data",
+            "swarmnet volume restore --snapshot 4f2a9c1e --node node3 shop_data",
+            "swarmnet volume restore --command 'pg_restore -U postgres -d shop --clean --if-exists -1' shop_data",
+        ],
+        Usage = "VOLUME",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = VolumeClient.Kind,
+        Flags =
+        [
+            .. RepositoryFlags.Create(),
+            Flag.Text("--snapshot", "Snapshot to restore (default: the newest good one)", "id"),
+            Flag.Text("--node", "Node for the restored copy (default: the volume's node, if it is ready)", "node"),
+            Flag.Text("--from", "Restore a snapshot of this volume, without the volumes saved with it", "volume"),
+            Flag.Text("--command", "Command in the running task that reads a dump from standard input", "command"),
+            Flag.Switch("--detach", "Start the restore without waiting for it", "-d"),
+        ],
+    };
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var volume = RepositoryFlags.VolumeOrCluster(run);
+        var query = new SnapshotQueryDto { Repository = RepositoryFlags.Read(run), Node = run.Text("--node") };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = ListTimeout };
+        var snapshots = await api.ListSnapshotsAsync(volume, query, ct);
+        Column<VolumeSnapshotDto>[] columns =
+        [
+            new("ID", "ID", one => BackupReport.Short(one.Id)),
+            new("Time", "TIME (UTC)",
+                one => one.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
+            new("Age", "AGE", one => Ages.Ago(one.Time, run.Now)),
+            new("Kind", "KIND", one => one.Kind),
+            new("Size", "SIZE", one => one.Bytes > 0 ? Amounts.OfBytes(one.Bytes) : ""),
+            new("Cluster", "CLUSTER", one => one.OtherCluster ?? "this"),
+            new("Note", "NOTE", NoteOf),
+        ];
+        if (run.IsOn("--quiet"))
+            foreach (var snapshot in snapshots)
+                run.Out.WriteLine(BackupReport.Short(snapshot.Id));
+        else
+            new ListView<VolumeSnapshotDto>(columns, Shown).Write(run.Out, snapshots, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static string NoteOf(VolumeSnapshotDto snapshot) => snapshot switch
+    {
+        { Replaced: true } => "volume was replaced or emptied",
+        { Together: { } others } => $"with {string.Join(", ", others)}",
+        _ => "",
+    };
+
+    private static async Task<int> RestoreAsync(Invocation run, CancellationToken ct)
+    {
+        var volume = run.Arguments[0] is { Length: > 0 } name ? name : throw CliException.Usage("the name is empty");
+        var request = new VolumeRestoreDto
+        {
+            Repository = RepositoryFlags.Read(run), Node = run.Text("--node"), Snapshot = run.Text("--snapshot"),
+            From = run.Text("--from"), Command = RepositoryFlags.Command(run),
+        };
+        return await RunProgress.FollowAsync(run, volume, await run.Api.RestoreVolumeAsync(volume, request, ct), ct);
+    }
+}

@@ -1,0 +1,137 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Recovery;
+using Orchestrator.Client.Commands.Volumes;
+
+namespace Orchestrator.Client.Commands.Backups;
+
+/// <summary><c>volume backup</c>.</summary>
+internal static class VolumeBackupCommand
+{
+    private static readonly string[] Actions = ["--rm", "--show", "--cancel"];
+    private static readonly string[] StartFlags = ["--detach", "--accept"];
+
+    public static CliCommand Build() => new(
+        "volume backup", "Back up a volume with restic now, or set its backup policy with flags.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet volume backup --repository /mnt/backups --password-secret restic --schedule @daily shop_data",
+            "swarmnet volume backup shop_data",
+            "swarmnet volume backup --cluster --like shop_data --passphrase-file /root/passphrase",
+        ],
+        Usage = "[VOLUME]",
+        MaxArguments = 1,
+        Completes = VolumeClient.Kind,
+        Flags =
+        [
+            .. PolicyFlags(),
+            Flag.Switch("--cluster", "Select the cluster's own state instead of a volume"),
+            Flag.Switch("--rm", "Remove the policy. The snapshots are kept"),
+            Flag.Switch("--show", "Show the policy and the recent backups and restores"),
+            Flag.Switch("--cancel", "Cancel the backup or restore in progress"),
+            Flag.Switch("--accept", "Back up a volume that was reset or replaced, and accept its data as current"),
+            Flag.Switch("--detach", "Start the backup without waiting for it", "-d"),
+        ],
+    };
+
+    private static Option[] PolicyFlags() =>
+    [
+        .. RepositoryFlags.Create(),
+        Flag.Text("--schedule", "Cron expression, such as '30 2 * * *' or @daily; '' for manual backups only", "cron"),
+        Flag.Text("--time-zone", "Time zone of the schedule (default UTC)", "zone"),
+        Flag.Text("--consistency", "stop the tasks (default), run a dump command, or copy live", "stop|command|live"),
+        Flag.Text("--command", "Dump command that runs in the task and writes to standard output", "command"),
+        Flag.Text("--max-downtime", "Fail the backup if the tasks are stopped for longer (default 30m)", "duration"),
+        Flag.Text("--keep-last", "Keep this many of the newest snapshots", "count"),
+        Flag.Text("--keep-hourly", "Keep the last snapshot of this many hours", "count"),
+        Flag.Text("--keep-daily", "Keep the last snapshot of this many days", "count"),
+        Flag.Text("--keep-weekly", "Keep the last snapshot of this many weeks", "count"),
+        Flag.Text("--keep-monthly", "Keep the last snapshot of this many months", "count"),
+        Flag.Text("--like", "Copy the repository, schedule and retention of this volume's policy", "volume"),
+        Flag.Text("--passphrase-file", "With --cluster: file with the passphrase that encrypts the state", "path"),
+    ];
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var volume = RepositoryFlags.VolumeOrCluster(run);
+        string[] chosen =
+        [
+            .. Actions.Where(run.IsOn), .. StartFlags.Where(run.IsOn).Take(1),
+            .. PolicyFlags().Select(flag => flag.Name).Where(run.IsGiven).Take(1),
+        ];
+        switch (chosen)
+        {
+            case [var first, var second, ..]:
+                throw CliException.Usage($"{first} and {second} cannot be combined");
+            case [] or ["--detach" or "--accept"]:
+                var started = await run.Api.StartBackupAsync(volume, run.IsOn("--accept"), ct);
+                return await RunProgress.FollowAsync(run, volume, started, ct);
+            case ["--show"]:
+                BackupReport.Write(
+                    run, await FindAsync(run, volume, ct), await run.Api.ListBackupRunsAsync(volume, ct), volume);
+                return ExitCode.Ok;
+            case ["--rm"]:
+                await run.Api.RemoveBackupPolicyAsync(volume, ct);
+                break;
+            case ["--cancel"]:
+                await run.Api.CancelBackupRunsAsync(volume, ct);
+                break;
+            default:
+                await SetPolicyAsync(run, volume, ct);
+                break;
+        }
+        run.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<BackupPolicyDto?> FindAsync(Invocation run, string volume, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.GetBackupPolicyAsync(volume, ct);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Settings without a flag keep their values.</summary>
+    private static async Task SetPolicyAsync(Invocation run, string volume, CancellationToken ct)
+    {
+        var stored = await FindAsync(run, volume, ct);
+        var old = stored ?? new BackupPolicyDto();
+        var like = run.Text("--like") is not { } other ? old
+            : other.Length > 0 ? await run.Api.GetBackupPolicyAsync(other, ct)
+            : throw CliException.Usage("--like is empty");
+        var command = RepositoryFlags.Command(run);
+        var consistency = run.Choice("--consistency", "stop", "command", "live")
+            ?? (command is null ? old.Consistency : "command");
+        var schedule = run.Text("--schedule") ?? like.Schedule;
+        var policy = new BackupPolicyDto
+        {
+            Repository = RepositoryFlags.Apply(run, like.Repository),
+            Consistency = consistency,
+            Command = command,
+            MaxDowntime = run.Parse("--max-downtime", DurationSyntax.ParseNanoseconds)
+                ?? (consistency == "stop" ? old.MaxDowntime : null),
+            Schedule = schedule,
+            TimeZone = run.Text("--time-zone") ?? (schedule is { Length: > 0 } ? like.TimeZone : null),
+            KeepLast = Count("--keep-last") ?? like.KeepLast,
+            KeepHourly = Count("--keep-hourly") ?? like.KeepHourly,
+            KeepDaily = Count("--keep-daily") ?? like.KeepDaily,
+            KeepWeekly = Count("--keep-weekly") ?? like.KeepWeekly,
+            KeepMonthly = Count("--keep-monthly") ?? like.KeepMonthly,
+            Passphrase = run.IsGiven("--passphrase-file") || (volume.Length == 0 && stored is null)
+                ? Passphrase.ForNew(run)
+                : null,
+        };
+        foreach (var warning in (await run.Api.SetBackupPolicyAsync(volume, policy, ct)).Warnings)
+            run.Error.WriteLine($"Warning: {warning}.");
+        if (stored is null)
+            run.Error.WriteLine($"Keep the repository's password{(volume.Length == 0 ? " and the passphrase" : "")} "
+                + "outside the cluster. To test the policy, run this command again without its flags.");
+
+        int? Count(string flag) => run.Count(flag) is { } count ? int.CreateSaturating(count) : null;
+    }
+}

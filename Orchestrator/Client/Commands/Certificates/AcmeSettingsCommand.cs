@@ -1,0 +1,60 @@
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Certificates;
+
+internal static class AcmeSettingsCommand
+{
+    public static CliCommand Build() => new(
+        "certificate settings",
+        "Show or change the CA for public domains. Changing the directory also removes the root and the external "
+        + "account binding.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet certificate settings",
+            "swarmnet certificate settings --acme-directory staging --acme-email admin@example.com",
+            "swarmnet certificate settings --acme-directory https://ca.internal/acme/directory --acme-root root.pem",
+        ],
+        Flags =
+        [
+            Flag.Text("--acme-directory", "Directory URL of the CA, or production or staging for Let's Encrypt", "url"),
+            Flag.Text("--acme-email", "Contact address of the ACME account; empty for none", "address"),
+            Flag.Text("--acme-root", "CA certificates for the directory's HTTPS; empty for the managers' own", "file"),
+            Flag.Text("--acme-eab-key-id", "Key ID for external account binding; empty for none", "id"),
+            Flag.Text("--acme-eab-key-file", "File with the key for external account binding (- for standard input)",
+                "file"),
+            Flag.Format("json, or a template like '{{.Directory}}'", "-f"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        if (run.Text("--acme-root") == "-" && run.Text("--acme-eab-key-file") == "-")
+            throw CliException.Usage("only one of --acme-root and --acme-eab-key-file can read standard input");
+        var changes = new AcmeSettingsDto
+        {
+            Directory = run.Text("--acme-directory"), Email = run.Text("--acme-email"), Root = Content("--acme-root"),
+            EabKeyId = run.Text("--acme-eab-key-id"), EabKey = Content("--acme-eab-key-file"),
+        };
+        if (changes != new AcmeSettingsDto())
+            await run.Api.UpdateAcmeAsync(changes, ct);
+        var document = await run.Api.InspectAcmeAsync(ct);
+        if (run.Has("--format"))
+        {
+            ObjectView.Write(run.Out, [document.Json], document.Schema, run.Text("--format"));
+            return ExitCode.Ok;
+        }
+        var (settings, text) = (document.Read(), new PrettyText(run.Out));
+        text.Line("Directory", settings.Directory);
+        text.Line("Email", settings.Email);
+        text.Line("Root", settings.Root is { Length: > 0 } ? "custom" : null);
+        text.Line("EAB key ID", settings.EabKeyId);
+        text.Line("Account", settings.Account);
+        return ExitCode.Ok;
+
+        string? Content(string flag) => run.Text(flag) is not { Length: > 0 } path ? run.Text(flag)
+            : CredentialFile.ReadText(run.Context, path, flag) is { Length: > 0 } content ? content
+            : throw CliException.Usage($"{flag}: the file is empty");
+    }
+}

@@ -1,0 +1,94 @@
+using System.Globalization;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Certificates;
+
+internal static class CertificateCommands
+{
+    private const int ShortError = 60;
+
+    public static CliCommand BuildList() => new("certificate ls", "List the certificates of domains.", ListAsync)
+    {
+        Examples = ["swarmnet certificate ls"],
+        Flags =
+        [
+            Flag.Format("table, json, or a template like '{{.Host}}'"), Flag.NoTrunc(), Flag.Quiet("Only print hosts"),
+        ],
+    };
+
+    public static CliCommand BuildInspect() => new(
+        "certificate inspect", "Show the certificates of hosts, with the last error and the next attempt.",
+        (run, ct) => InspectRun.ShowAsync(
+            run, host => run.Api.InspectCertificateAsync(host, ct), certificate => Write(run, certificate)))
+    {
+        Examples = ["swarmnet certificate inspect --pretty shop.example.com"],
+        Names = CertificateClient.Kind,
+        Flags = [.. InspectRun.Flags("{{.NotAfter}}")],
+    };
+
+    public static CliCommand BuildRenew() => new(
+        "certificate renew",
+        "Request new certificates now, or retry failed orders. The command does not wait for the result.",
+        (run, ct) => BatchRun.EachAsync(run, async host =>
+        {
+            await run.Api.RenewCertificateAsync(host, ct);
+            run.Out.WriteLine(host);
+        }))
+    {
+        Examples = ["swarmnet certificate renew shop.example.com"], Names = CertificateClient.Kind,
+    };
+
+    public static CliCommand BuildCa() => new(
+        "certificate ca", "Print the root certificate of the internal CA, which signs for private domains.",
+        async (run, ct) =>
+        {
+            run.Out.WriteLine((await run.Api.ReadInternalCaAsync(ct)).Certificate);
+            return ExitCode.Ok;
+        })
+    {
+        Examples = ["swarmnet certificate ca"],
+    };
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var format = run.IsOn("--quiet") ? "{{.Host}}" : run.Text("--format");
+        var errorLength = run.IsOn("--no-trunc") || format == "json" ? int.MaxValue : ShortError;
+        new ListView<CertificateDto>(
+            [
+                new("Host", "HOST", one => one.Host),
+                new("Source", "SOURCE", one => one.Source),
+                new("State", "STATE", one => one.State),
+                new("Issuer", "ISSUER", one => one.Issuer ?? ""),
+                new("Services", "SERVICES", one => string.Join(", ", one.Services)),
+                new("Expires", "EXPIRES", one => Relative(one.NotAfter, run.Now)),
+                new("NextAttempt", "NEXT RENEWAL",
+                    one => one.NextAttempt <= run.Now ? "now" : Relative(one.NextAttempt, run.Now)),
+                new("Error", "ERROR", one => ShownWords.Truncate(one.Error ?? "", errorLength)),
+            ],
+            ["Host", "Source", "State", "Expires", "NextAttempt", "Error"])
+            .Write(run.Out, await run.Api.ListCertificatesAsync(ct), format);
+        return ExitCode.Ok;
+    }
+
+    private static void Write(Invocation run, CertificateDto certificate)
+    {
+        var text = new PrettyText(run.Out);
+        text.Line("Host", certificate.Host);
+        text.Line("Source", certificate.Source);
+        text.Line("State", certificate.State);
+        text.List("Services", certificate.Services);
+        text.Line("Origin", certificate.Origin);
+        text.Line("Issuer", certificate.Issuer);
+        text.Line("Serial", certificate.Serial);
+        text.Line("Valid from", Absolute(certificate.NotBefore));
+        text.Line("Expires", Absolute(certificate.NotAfter));
+        text.Line("Next attempt", Absolute(certificate.NextAttempt));
+        text.Line("Error", certificate.Error);
+    }
+
+    private static string Relative(DateTimeOffset? time, DateTimeOffset now) => time is not { } at ? ""
+        : at > now ? $"in {Ages.Describe(at - now).ToLowerInvariant()}"
+        : Ages.Ago(at, now);
+
+    private static string? Absolute(DateTimeOffset? time) => time?.ToString("u", CultureInfo.InvariantCulture);
+}

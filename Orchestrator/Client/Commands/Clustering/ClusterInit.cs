@@ -1,0 +1,107 @@
+using Orchestrator.Client.Commands.Nodes;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+internal static class ClusterInit
+{
+    public static CliCommand Build() => new("init", "Create a cluster with this host as its first manager.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet init", "swarmnet init --advertise-addr 192.168.1.10",
+            "swarmnet init --force-new-cluster   # on a manager, after a permanent loss of quorum",
+        ],
+        Flags =
+        [
+            Flag.Text("--advertise-addr", "Address at which other nodes reach this node, IP[:PORT]", "address"),
+            Flag.Text("--listen-addr", "Address to listen on for cluster traffic (default 0.0.0.0:2377)", "address"),
+            Flag.Text("--availability", "Availability of this node: active, pause or drain (default active)"),
+            Flag.Text("--data-path-addr", "Address or interface for overlay traffic (default: the advertised address)",
+                "address"),
+            Flag.Text("--data-path-port", "UDP port for overlay traffic (default 4789)", "uint"),
+            Flag.List("--default-addr-pool", "Address pool for the subnets of networks (default 10.0.0.0/8)", "subnet"),
+            Flag.Text("--default-addr-pool-mask-length", "Prefix length of subnets from the address pool (default 24)",
+                "int"),
+            .. ClusterSettings.Options(),
+            Flag.Switch(Force, "Recover the cluster from this manager's state, with it as the only manager"),
+        ],
+    };
+
+    private const string Force = "--force-new-cluster";
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var spec = new SwarmSpecDto();
+        await PrometheusFlags.RequireSupportAsync(run, ct);
+        await MemoryEvictionFlag.RequireSupportAsync(run, ct);
+        ClusterSettings.Apply(run, spec);
+        var request = new SwarmInitDto
+        {
+            ListenAddr = run.Text("--listen-addr"),
+            AdvertiseAddr = run.Text("--advertise-addr"),
+            DataPathAddr = run.Text("--data-path-addr"),
+            DataPathPort = Number(run, "--data-path-port"),
+            DefaultAddrPool = run.List("--default-addr-pool") is { Count: > 0 } pools
+                ? [.. pools.SelectMany(pool => pool.Split(','))]
+                : null,
+            SubnetSize = Number(run, "--default-addr-pool-mask-length"),
+            ForceNewCluster = run.IsOn(Force),
+            Availability = run.Choice("--availability", "active", "pause", "drain"),
+            Spec = spec,
+            AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false,
+        };
+        await UsageWeightsFlag.RequireSupportAsync(run, ct);
+        if (request.ForceNewCluster)
+            await WarnOfLeaderAsync(run, ct);
+        var id = await run.Api.InitSwarmAsync(request, ct);
+        if (request.ForceNewCluster)
+        {
+            WriteForced(run.Error, id);
+            if (request.AutoLockManagers)
+                await UnlockKeyCommand.PrintAsync(run, ct);
+            return ExitCode.Ok;
+        }
+        run.Error.WriteLine($"This host is now a manager of a new cluster, as node {id}.");
+        run.Error.WriteLine();
+        await JoinTokenCommand.PrintAsync(run, JoinTokenCommand.Worker, ct);
+        run.Error.WriteLine();
+        if (request.AutoLockManagers)
+        {
+            await UnlockKeyCommand.PrintAsync(run, ct);
+            run.Error.WriteLine();
+        }
+        run.Error.WriteLine("Create a first service: swarmnet service create --name web --replicas 3 IMAGE");
+        return ExitCode.Ok;
+    }
+
+    /// <summary>0 = the default.</summary>
+    private static uint Number(Invocation run, string flag) => (uint)Math.Min(run.Count(flag) ?? 0, uint.MaxValue);
+
+    /// <summary>An answer means that the managers agree, and that there was no need for force.</summary>
+    private static async Task WarnOfLeaderAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            var nodes = await run.Api.ListNodesAsync(null, ct);
+            var managers = nodes.Where(node => node.ManagerStatus is not null).ToArray();
+            if (managers.Length > 1 && managers.FirstOrDefault(node => node.ManagerStatus!.Leader) is { } leader)
+                run.Error.WriteLine($"Warning: the cluster has a leader, {leader.Description.Hostname}, and works "
+                    + "without --force-new-cluster. Forcing a new cluster disconnects the other managers.");
+        }
+        catch (CliException)
+        {
+            // No leader: that is what force is for.
+        }
+    }
+
+    private static void WriteForced(TextWriter error, string id)
+    {
+        error.WriteLine($"The cluster continues with this host, node {id}, as its only manager.");
+        error.WriteLine("Services, nodes and tokens are as this manager last stored them. The other managers are");
+        error.WriteLine("permanently demoted to workers. A former manager that restarts learns this from this host.");
+        error.WriteLine("Otherwise, run this command on it and join it again:");
+        error.WriteLine("  swarmnet leave --force");
+        error.WriteLine("Start the former managers one at a time: a quorum of them would continue as the old cluster.");
+        error.WriteLine("Add more managers soon: swarmnet node promote NODE, or swarmnet join-token manager");
+    }
+}

@@ -1,0 +1,49 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+internal static class ClusterJoinCommand
+{
+    /// <summary>A new manager waits for a leader that knows it.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    public static CliCommand Build() => new("join", "Join this host to a cluster.", RunAsync)
+    {
+        Examples = ["swarmnet join --token SWMTKN-1-… 192.168.1.10:2377"],
+        Usage = "HOST:PORT",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Flags =
+        [
+            Flag.Text("--token", "Join token from \"swarmnet join-token\"; determines the node's role", "token"),
+            Flag.Text("--advertise-addr", "Address at which other nodes reach this node, IP[:PORT]", "address"),
+            Flag.Text("--listen-addr", "Address to listen on for cluster traffic (default 0.0.0.0:2377)", "address"),
+            Flag.Text("--availability", "Availability of this node: active, pause or drain (default active)"),
+            Flag.Text("--data-path-addr", "Address or interface for overlay traffic (default: the advertised address)",
+                "address"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        if (run.Text("--token") is not { Length: > 0 } token)
+            throw CliException.Usage(
+                "the join token is missing", "in \"swarmnet join\"",
+                "To get the full join command, run this on a manager: swarmnet join-token worker");
+        var request = new SwarmJoinDto
+        {
+            ListenAddr = run.Text("--listen-addr"),
+            AdvertiseAddr = run.Text("--advertise-addr"),
+            DataPathAddr = run.Text("--data-path-addr"),
+            RemoteAddrs = [run.Arguments[0]],
+            JoinToken = token,
+            Availability = run.Choice("--availability", "active", "pause", "drain"),
+        };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        await api.JoinSwarmAsync(request, ct);
+        var own = await NameSearch.OwnPartAsync(run, ct);
+        var role = own.ControlAvailable ? "manager" : "worker";
+        run.Error.WriteLine($"This host joined the cluster as a {role}, as node {own.NodeId}.");
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,71 @@
+using System.CommandLine;
+using System.Globalization;
+using Orchestrator.Client.Specs;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+/// <summary>Settings of the cluster for which Docker's specification has no field: they travel as labels.</summary>
+internal static class ClusterLabels
+{
+    private const decimal MostOvercommit = 9;
+
+    private const string Suspect = "--suspect-after";
+    private const string Down = "--down-after";
+    private const string Reschedule = "--reschedule-after";
+
+    /// <summary>What follows from a node's silence: a name for each, and its label.</summary>
+    public static readonly ImmutableArray<(string Name, string Label)> OfSilence =
+    [
+        ("Suspect After", LabelNames.SuspectAfter), ("Down After", LabelNames.DownAfter),
+        ("Reschedule After", LabelNames.RescheduleAfter),
+    ];
+
+    public static IEnumerable<Option> Options() =>
+    [
+        Flag.Text("--strategy", "Strategy for choosing among eligible nodes: spread, binpack, random, usage "
+            + "(default spread)", "strategy"),
+        Flag.Text(UsageWeightsFlag.Name, "Weights of the resources for the usage strategy "
+            + "(default cpu=1,memory=1,network=1)", "list"),
+        Flag.Text("--overcommit", "Fraction by which reservations may exceed a node's CPU and memory; 0.1 is 10% "
+            + "(default 0)", "decimal"),
+        Flag.Text(Suspect, "Heartbeat timeout after which a node gets no new tasks (default: two heartbeats)",
+            "duration"),
+        Flag.Text(Down, "Heartbeat timeout after which a node is marked down (default: three heartbeats)", "duration"),
+        Flag.Text(Reschedule, "Delay before tasks of a down node are replaced, unless their service sets --reschedule "
+            + "(default 0s)", "never|duration"),
+        Flag.Switch(MemoryEvictionFlag.Name, "Evict tasks from nodes under memory pressure (default false)"),
+        Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
+            + "drained (default false; true in upgraded clusters)"),
+    ];
+
+    /// <returns>whether there was anything to set</returns>
+    public static bool Apply(Invocation run, SwarmSpecDto spec)
+    {
+        var before = spec.Labels;
+        spec.Labels = OptionFlags.Apply(run, ServiceOptions.Strategy, spec.Labels);
+        UsageWeightsFlag.Apply(run, spec);
+        if (run.Parse("--overcommit", ParseShare) is { } share)
+            spec.Labels = KeyValues.With(
+                spec.Labels, $"{LabelNames.Overcommit}={share.ToString(CultureInfo.InvariantCulture)}");
+        foreach (var (flag, label) in ((string, string)[])[
+            (Suspect, LabelNames.SuspectAfter), (Down, LabelNames.DownAfter), (Reschedule, LabelNames.RescheduleAfter)])
+            if (run.Text(flag) is { } time)
+                spec.Labels = KeyValues.With(
+                    spec.Labels, $"{label}={(flag == Reschedule && time == "never" ? time
+                        : DurationSyntax.Format(run.Read(flag, time, DurationSyntax.ParseNanoseconds)))}");
+        spec.Labels = OptionFlags.Apply(run, ServiceOptions.VolumeFailover, spec.Labels);
+        if (run.Has(MemoryEvictionFlag.Name))
+            spec.Labels = KeyValues.With(
+                spec.Labels, $"{LabelNames.MemoryEviction}={(run.IsOn(MemoryEvictionFlag.Name) ? "true" : "false")}");
+        return !ReferenceEquals(before, spec.Labels);
+    }
+
+    private static decimal ParseShare(string text) =>
+        decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
+            && share <= MostOvercommit
+            ? share
+            : throw new FormatException($"expected a number from 0 to {MostOvercommit}, such as 0.1");
+}

@@ -1,0 +1,23 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+internal static class ClusterLeave
+{
+    /// <summary>Tasks are stopped first, within 60 s.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    public static CliCommand Build() => new("leave", "Remove this host from its cluster and stop its tasks.", RunAsync)
+    {
+        Examples = ["swarmnet leave"],
+        Flags = [Flag.Switch("--force", "Leave even as a manager, which can lose quorum or the cluster state", "-f")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        await api.LeaveSwarmAsync(run.IsOn("--force"), ct);
+        run.Error.WriteLine("This host left the cluster.");
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,36 @@
+using System.CommandLine;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+/// <summary>Settings of the cluster, at its init and later.</summary>
+internal static class ClusterSettings
+{
+    public static IEnumerable<Option> Options() =>
+    [
+        .. ClusterLabels.Options(), .. PrometheusFlags.Options(),
+        Flag.Text("--task-history-limit", "Number of finished tasks to keep per slot (default 5)", "int"),
+        Flag.Text("--cert-expiry", "Validity period of node certificates (default 2160h)", "duration"),
+        Flag.Text("--dispatcher-heartbeat", "Interval between node heartbeats (default 1s)", "duration"),
+        Flag.Text("--snapshot-interval", "Number of Raft log entries between snapshots (default 10000).\n"
+            + "A daemon's own --raft-snapshot-entries overrides it.", "uint"),
+        Flag.Switch("--autolock", "Encrypt the managers' keys; a restarted manager then needs the unlock key"),
+    ];
+
+    /// <returns>whether there was anything to set</returns>
+    public static bool Apply(Invocation run, SwarmSpecDto spec)
+    {
+        var isChanged = ClusterLabels.Apply(run, spec);
+        PrometheusFlags.Apply(run, spec);
+        if (run.Count("--task-history-limit") is { } limit)
+            (spec.Orchestration ??= new()).TaskHistoryRetentionLimit = (long)Math.Min(limit, long.MaxValue);
+        if (run.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
+            (spec.CaConfig ??= new()).NodeCertExpiry = expiry;
+        if (run.Parse("--dispatcher-heartbeat", DurationSyntax.ParseNanoseconds) is { } heartbeat)
+            (spec.Dispatcher ??= new()).HeartbeatPeriod = heartbeat;
+        if (run.Count("--snapshot-interval") is { } interval)
+            (spec.Raft ??= new()).SnapshotInterval = interval;
+        if (run.Has("--autolock"))
+            (spec.EncryptionConfig ??= new()).AutoLockManagers = run.IsOn("--autolock");
+        return isChanged || Options().Any(option => run.Has(option.Name));
+    }
+}

@@ -1,0 +1,45 @@
+using Orchestrator.Client.Commands.Info;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+internal static class ClusterUnlock
+{
+    public static CliCommand Build() =>
+        new("unlock", "Unlock this manager. The key is read from the terminal or from standard input.", RunAsync)
+    {
+        Examples = ["swarmnet unlock", "swarmnet unlock < unlock-key.txt"],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        // Before the prompt, so that nobody enters the key in vain.
+        switch ((await run.Api.GetInfoAsync(ct)).Swarm.LocalNodeState)
+        {
+            case "inactive":
+                throw new CliException(ExitCode.Failed, "This node is not part of a swarm");
+            case not "locked":
+                throw new CliException(ExitCode.Conflict, "swarm is not locked");
+        }
+        var key = (run.Context.AskSecret("Please enter unlock key: ") ?? await ReadLineAsync(run, ct)).Trim();
+        if (key.Length == 0)
+            throw CliException.Usage("no unlock key was given", fix: "Enter it at the prompt, or on standard input.");
+        try
+        {
+            await run.Api.UnlockSwarmAsync(key, ct);
+        }
+        catch (CliException e) when (e.Status is 400 or 401)
+        {
+            throw new CliException(ExitCode.Failed, e.Message, e.Where,
+                "\"swarmnet unlock-key\" on a running manager shows the key, which starts with SWMKEY-1-.\n"
+                + "A manager that was offline during a key rotation needs the earlier key.");
+        }
+        run.Error.WriteLine("This manager is unlocked.");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<string> ReadLineAsync(Invocation run, CancellationToken ct)
+    {
+        using var reader = new StreamReader(run.Context.OpenInput());
+        return await reader.ReadLineAsync(ct) ?? "";
+    }
+}

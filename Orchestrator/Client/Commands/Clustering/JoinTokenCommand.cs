@@ -1,0 +1,69 @@
+namespace Orchestrator.Client.Commands.Clustering;
+
+internal static class JoinTokenCommand
+{
+    public const string Worker = "worker";
+    public const string Manager = "manager";
+
+    public static CliCommand Build() =>
+        new("join-token", "Show the command that joins a host to the cluster, or rotate the join token.", RunAsync)
+    {
+        Examples = ["swarmnet join-token worker", "swarmnet join-token --rotate manager"],
+        Usage = "worker|manager",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Choices = [Worker, Manager],
+        Flags =
+        [
+            Flag.Switch("--rotate", "Rotate the join token; the old token stops working"),
+            Flag.Quiet("Only print the token"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var role = run.Arguments[0];
+        if (role is not (Worker or Manager))
+            throw CliException.Usage(
+                $"unknown role: {role}", "in \"swarmnet join-token\"", Suggestions.DidYouMean(role, [Worker, Manager])
+                    ?? "Use worker or manager.");
+        if (run.IsOn("--rotate"))
+            await RotateAsync(run, role, ct);
+        if (!run.IsOn("--quiet"))
+            await PrintAsync(run, role, ct);
+        else
+            run.Out.WriteLine(TokenOf(await run.Api.GetSwarmAsync(ct), role));
+        return ExitCode.Ok;
+    }
+
+    /// <summary>The command on stdout, ready to be copied or piped; what it is about on stderr.</summary>
+    public static async Task PrintAsync(Invocation run, string role, CancellationToken ct)
+    {
+        var token = TokenOf(await run.Api.GetSwarmAsync(ct), role);
+        var self = await NameSearch.NodeAsync(run, NameSearch.Self, ct);
+        if (self.ManagerStatus?.Addr is not { Length: > 0 } address)
+        {
+            run.Error.WriteLine(
+                $"To add a {role}, use this token and a manager's address: swarmnet join --token TOKEN HOST:2377");
+            run.Out.WriteLine(token);
+            return;
+        }
+        run.Error.WriteLine($"To add a {role}, run this on the other host:");
+        run.Error.WriteLine();
+        await run.Error.FlushAsync(ct);
+        run.Out.WriteLine($"    swarmnet join --token {token} {address}");
+        await run.Out.FlushAsync(ct);
+    }
+
+    private static async Task RotateAsync(Invocation run, string role, CancellationToken ct)
+    {
+        var swarm = await run.Api.GetSwarmAsync(ct);
+        await run.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
+        run.Error.WriteLine($"The {role} join token was rotated.");
+    }
+
+    private static string TokenOf(SwarmDto swarm, string role) =>
+        (role == Manager ? swarm.JoinTokens?.Manager : swarm.JoinTokens?.Worker) is { Length: > 0 } token
+            ? token
+            : throw new CliException(ExitCode.Failed, $"the daemon returned no {role} join token");
+}

@@ -1,0 +1,42 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+/// <summary>The cluster's server for autoscaling queries.</summary>
+internal static class PrometheusFlags
+{
+    private const string Url = "--prometheus-url";
+    private const string Credentials = "--prometheus-credentials";
+
+    public static IEnumerable<Option> Options() =>
+    [
+        Flag.Text(Url, "Prometheus server for autoscaling queries; an empty value removes it", "url"),
+        Flag.Text(Credentials, "File with USER:PASSWORD or a bearer token for the Prometheus server; - reads "
+            + "standard input, and an empty value removes them", "file"),
+    ];
+
+    /// <summary>An older daemon would store the credentials as a label that every user can read.</summary>
+    public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
+        run.Has(Url) || run.Has(Credentials)
+            ? run.Api.RequireFormatAsync(AutoscaleOptions.Query.RequiredFormat, Url, ct)
+            : Task.CompletedTask;
+
+    public static void Apply(Invocation run, SwarmSpecDto spec)
+    {
+        if (run.Text(Url) is { } url)
+            spec.Labels = url.Length > 0
+                ? KeyValues.With(spec.Labels, $"{PrometheusLabels.Url}={url}")
+                : KeyValues.Without(spec.Labels, [PrometheusLabels.Url]);
+        if (run.Text(Credentials) is not { } path)
+            return;
+        var credentials = path.Length == 0 ? "" : CredentialFile.ReadText(run.Context, path, Credentials);
+        if (path.Length > 0 && credentials.Length == 0)
+            throw CliException.Usage($"{Credentials}: {path} is empty", fix: "Write USER:PASSWORD or a token into it.");
+        spec.Labels = KeyValues.With(spec.Labels, $"{PrometheusLabels.Credentials}={credentials}");
+    }
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Clustering;
+
+/// <summary>The cluster's resource weights for the usage strategy.</summary>
+internal static class UsageWeightsFlag
+{
+    public const string Name = "--usage-weights";
+
+    private const int Format = 15;
+
+    public static void Apply(Invocation run, SwarmSpecDto spec)
+    {
+        if (run.Text(Name) is { } text)
+            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.UsageWeights}={run.Read(Name, text, Valid)}");
+    }
+
+    /// <summary>An older daemon would store the label and ignore it.</summary>
+    public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
+        run.Has(Name) ? run.Api.RequireFormatAsync(Format, Name, ct) : Task.CompletedTask;
+
+    private static string Valid(string text) => UsageOptions.ParseWeights(text).Expected is { } expected
+        ? throw new FormatException($"expected {expected}")
+        : text;
+}

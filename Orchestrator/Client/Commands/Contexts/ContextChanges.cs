@@ -1,0 +1,168 @@
+using System.CommandLine;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Contexts;
+
+/// <summary>The commands that create, change, select and remove contexts.</summary>
+internal static class ContextChanges
+{
+    public static CliCommand BuildImport() => new(
+        "context import", "Create a context from the file that \"swarmnet user create\" wrote.", ImportAsync)
+    {
+        Examples = ["swarmnet context import prod dev.context", "swarmnet context import --force prod - < dev.context"],
+        Usage = "NAME FILE|-", MinArguments = 2, MaxArguments = 2,
+        Flags = [Flag.Switch("--force", "Replace an existing context of this name", "-f")],
+    };
+
+    public static CliCommand BuildCreate() => new("context create", "Create a context.", (run, ct) =>
+        CreateAsync(run, Changed(run, new ClusterContext()), replace: false, ct))
+    {
+        Examples =
+        [
+            "swarmnet context create prod --host tcp://10.0.0.1:2376 --host tcp://10.0.0.2:2376 --ca-cert ca.pem",
+            "swarmnet context create lab --host ssh://root@lab1",
+        ],
+        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = Settings(),
+    };
+
+    public static CliCommand BuildUpdate() => new("context update", "Update a context.", UpdateAsync)
+    {
+        Examples = ["swarmnet context update prod --namespace blue", "swarmnet context update prod --ca-cert ca.pem"],
+        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = Settings(),
+    };
+
+    public static CliCommand BuildUse() => new(
+        "context use", "Set the current context. The context \"default\" is this host's daemon.", UseAsync)
+    {
+        Examples = ["swarmnet context use prod"], Usage = "NAME", MinArguments = 1, MaxArguments = 1,
+    };
+
+    public static CliCommand BuildRemove() => new("context rm", "Remove contexts and their credentials.", RemoveAsync)
+    {
+        Examples = ["swarmnet context rm prod"],
+        Usage = "NAME [NAME...]", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Flags = [Flag.Switch("--force", "Also remove the current context, and switch to default", "-f")],
+    };
+
+    private static Option[] Settings() =>
+    [
+        Flag.List("--host", "Manager as tcp://HOST:PORT (repeat for failover), ssh:// or unix://", "address"),
+        Flag.Text("--ca-cert", "CA certificate of the cluster's API, in PEM format", "file"),
+        Flag.Text("--cert", "Client certificate in PEM format; needs --key", "file"),
+        Flag.Text("--key", "Private key of the client certificate", "file"),
+        Flag.Text("--token-file", "Store the bearer token from this file (- for standard input)", "file"),
+        Flag.Text("--namespace", "Namespace for commands; empty for that of the credential", "name"),
+        Flag.Text("--description", "Description of the context"),
+    ];
+
+    private static Task<int> ImportAsync(Invocation run, CancellationToken ct) => CreateAsync(
+        run, CredentialFile.Read(run.Context, run.Arguments[1], "swarmnet context import", ContextImport.Read),
+        run.IsOn("--force"), ct);
+
+    private static async Task<int> CreateAsync(Invocation run, ClusterContext saved, bool replace, CancellationToken ct)
+    {
+        var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
+        using var held = await store.LockAsync(ct);
+        if (!replace && store.Contains(name))
+            throw new CliException(
+                ExitCode.Conflict, $"context {name} already exists", null,
+                "Change it with \"swarmnet context update\", or replace it with \"swarmnet context import --force\".");
+        store.Write(name, store.Contains(name) ? saved with { Namespace = NamespaceOf(store, name) } : saved);
+        run.Out.WriteLine(name);
+        if (saved is { CaCertificate: not null, HasCredential: false })
+            run.Error.WriteLine(LoginRenewal.HintFor(name));
+        if (store.Current() != name)
+            run.Error.WriteLine($"Make it the current context: swarmnet context use {name}");
+        return ExitCode.Ok;
+    }
+
+    /// <summary>A renewed credential must not move later commands to another namespace.</summary>
+    private static string? NamespaceOf(ContextStore store, string name)
+    {
+        try
+        {
+            return store.Read(name).Namespace;
+        }
+        catch (CliException)
+        {
+            return null; // the import repairs a damaged file
+        }
+    }
+
+    private static async Task<int> UpdateAsync(Invocation run, CancellationToken ct)
+    {
+        var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
+        if (!Array.Exists(Settings(), flag => run.IsGiven(flag.Name)))
+            throw CliException.Usage("nothing to update", null, "See: swarmnet context update --help");
+        using var held = await store.LockAsync(ct);
+        store.Write(name, Changed(run, store.Read(name)));
+        run.Out.WriteLine(name);
+        return ExitCode.Ok;
+    }
+
+    private static ClusterContext Changed(Invocation run, ClusterContext saved)
+    {
+        var (certificate, key, token) = (Content("--cert"), Content("--key"), Content("--token-file"));
+        if (token is not null && (certificate ?? key) is not null)
+            throw CliException.Usage("a context has one credential: use either --token-file, or --cert and --key");
+        if ((certificate ?? key ?? token) is not null)
+            saved = saved.WithoutCredential() with { Certificate = certificate, Key = key, Token = token };
+        try
+        {
+            return (saved with
+            {
+                Hosts = run.Has("--host")
+                    ? [.. run.List("--host").SelectMany(AddressSelection.SplitHosts)]
+                    : saved.Hosts,
+                CaCertificate = Content("--ca-cert") ?? saved.CaCertificate,
+                Description = run.Text("--description") ?? saved.Description,
+                Namespace = run.Text("--namespace") switch
+                {
+                    null => saved.Namespace,
+                    "" => null,
+                    var name => GlobalOptions.CheckNamespace(name, "in --namespace"),
+                },
+            }).Validated();
+        }
+        catch (FormatException e)
+        {
+            throw CliException.Usage(
+                e.Message, $"in context {run.Arguments[0]}", "See: swarmnet context create --help");
+        }
+
+        string? Content(string flag) =>
+            run.Text(flag) is { } path ? CredentialFile.ReadText(run.Context, path, flag) : null;
+    }
+
+    private static async Task<int> UseAsync(Invocation run, CancellationToken ct)
+    {
+        var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
+        using var held = await store.LockAsync(ct);
+        if (name != ContextStore.Default)
+            store.Read(name);
+        store.Use(name);
+        run.Out.WriteLine(name);
+        foreach (var variable in (string[])[AddressSelection.ContextVariable, ApiAddress.Variable])
+            if (!string.IsNullOrEmpty(run.Context.Variable(variable)))
+                run.Error.WriteLine($"Warning: {variable} is set, and overrides the current context.");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> RemoveAsync(Invocation run, CancellationToken ct)
+    {
+        var store = ContextStore.Of(run.Context);
+        using var held = await store.LockAsync(ct);
+        return await BatchRun.EachAsync(run, name =>
+        {
+            if (name != ContextStore.Default && !store.Contains(name))
+                throw store.Missing(name);
+            if (name != ContextStore.Default && store.Current() == name)
+                store.Use(run.IsOn("--force") ? ContextStore.Default : throw new CliException(
+                    ExitCode.Conflict, $"context {name} is the current context", null,
+                    "Switch first with \"swarmnet context use\", or add --force."));
+            store.Remove(name);
+            return run.Out.WriteLineAsync(name);
+        });
+    }
+}

@@ -1,0 +1,140 @@
+using Orchestrator.Client.Commands.TaskAccess;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Contexts;
+
+/// <summary><c>context login</c> and <c>context logout</c>.</summary>
+internal static class ContextLogin
+{
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(10);
+
+    /// <summary>What RFC 8628 adds to the polling interval after <c>slow_down</c>.</summary>
+    private static readonly TimeSpan Slowdown = TimeSpan.FromSeconds(5);
+
+    public static CliCommand Build() => new(
+        "context login", "Log in to a cluster with an OpenID Connect identity provider.", LoginAsync)
+    {
+        Examples = ["swarmnet context login prod", "swarmnet context login --device"],
+        Usage = "[NAME]", MaxArguments = 1,
+        Flags =
+        [
+            Flag.Text("--provider", "Identity provider, if the cluster has several", "name"),
+            Flag.Switch("--device", "Show a code to enter on another device, for example in an ssh session"),
+            Flag.Text("--port", "Loopback port that receives the browser's redirect (default: any free one)", "port"),
+        ],
+    };
+
+    public static CliCommand BuildLogout() => new("context logout", "Delete the tokens of a login.", LogoutAsync)
+    {
+        Examples = ["swarmnet context logout prod"], Usage = "[NAME]", MaxArguments = 1,
+    };
+
+    private static string NameOf(Invocation run) => run.Arguments is [var name] ? name : ContextListing.Current(run);
+
+    private static async Task<int> LoginAsync(Invocation run, CancellationToken ct)
+    {
+        var (store, name) = (ContextStore.Of(run.Context), NameOf(run));
+        if (run.IsOn("--device") && run.Has("--port"))
+            throw CliException.Usage("--device and --port cannot be used together");
+        var saved = RequireLoginPossible(name, store.Read(name));
+        using var client = new SignInClient(name, saved, run.Context.Clock);
+        var provider = Choose(run, await client.ListProvidersAsync(ct), saved.Login?.Provider);
+        using var limit = new Deadline(TimeLimit, run.Context.Clock, ct);
+        SignInResultDto result;
+        try
+        {
+            result = await (run.IsOn("--device")
+                ? WithDeviceCodeAsync(run, client, provider, limit.Token)
+                : WithBrowserAsync(run, client, provider, limit.Token));
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new CliException(
+                ExitCode.NotConverged, $"the login was not completed within {TimeLimit.TotalMinutes:0} minutes");
+        }
+        using var held = await store.LockAsync(ct);
+        saved = RequireLoginPossible(name, store.Read(name));
+        store.Write(name, saved with { Login = SavedLogin.Of(provider, result, run.Now) });
+        run.Out.WriteLine($"Logged in as {result.User}");
+        if (result.RefreshToken is null)
+            run.Error.WriteLine(
+                $"The provider issued no refresh token, so the login ends in {result.Seconds / 60} minutes.");
+        return ExitCode.Ok;
+    }
+
+    private static ClusterContext RequireLoginPossible(string name, ClusterContext saved) =>
+        saved.CaCertificate is null
+            ? throw CliException.Usage(
+                $"context {name} does not use TLS", null,
+                $"Set it up: swarmnet context update {name} --host tcp://MANAGER:2376 --ca-cert FILE")
+            : (saved.Certificate ?? saved.Token) is not null
+                ? throw new CliException(
+                    ExitCode.Conflict, $"context {name} has a credential, which a login would replace", null,
+                    "Create another context for the login: swarmnet context create --help")
+                : saved;
+
+    private static string Choose(Invocation run, IReadOnlyList<string> providers, string? last) =>
+        providers.Count == 0
+            ? throw new CliException(
+                ExitCode.Failed, "this cluster has no identity provider for logins", null,
+                "An administrator adds one with: swarmnet identity-provider create")
+            : run.Choice("--provider", [.. providers])
+                ?? providers.FirstOrDefault(name => providers.Count == 1 || name == last)
+                ?? throw CliException.Usage(
+                    "this cluster has several identity providers", null,
+                    $"Choose one with --provider: {string.Join(", ", providers)}");
+
+    private static async Task<SignInResultDto> WithBrowserAsync(
+        Invocation run, SignInClient client, string provider, CancellationToken ct)
+    {
+        using var listener = new RedirectListener((int?)run.Parse("--port", PublishSyntax.ParsePort) ?? 0);
+        var start = await client.StartAsync(provider, listener.Url, ct);
+        run.Error.WriteLine(run.Context.OpenPage(start.Url)
+            ? "Continue in the browser. If none opens, use this URL:"
+            : "Open this URL in a browser on this host, or run the command with --device:");
+        run.Error.WriteLine(start.Url);
+        var query = await listener.ReceiveAsync(start.State ?? "", run.Context.Clock, ct);
+        if (query["code"] is not { } code)
+            throw new CliException(ExitCode.Failed, TaskAccessCommands.Printable(
+                $"identity provider {provider} refused the login: {query["error"]} {query["error_description"]}"));
+        return await client.RedeemAsync(provider, new SignInGrantDto
+        {
+            Code = code, Verifier = start.Verifier, RedirectUri = listener.Url, Issuer = query["iss"],
+        }, ct);
+    }
+
+    private static async Task<SignInResultDto> WithDeviceCodeAsync(
+        Invocation run, SignInClient client, string provider, CancellationToken ct)
+    {
+        var start = await client.StartAsync(provider, redirectUri: null, ct);
+        run.Error.WriteLine($"Open this URL on any device, and enter or confirm the code {start.UserCode}:");
+        run.Error.WriteLine(start.Url);
+        for (var interval = TimeSpan.FromSeconds(start.IntervalSeconds); ;)
+        {
+            await Task.Delay(interval, run.Context.Clock, ct);
+            try
+            {
+                var result = await client.RedeemAsync(
+                    provider, new SignInGrantDto { DeviceCode = start.DeviceCode }, ct);
+                if (!result.Pending)
+                    return result;
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.RateLimited)
+            {
+                interval += Slowdown;
+            }
+        }
+    }
+
+    private static async Task<int> LogoutAsync(Invocation run, CancellationToken ct)
+    {
+        var (store, name) = (ContextStore.Of(run.Context), NameOf(run));
+        using var held = await store.LockAsync(ct);
+        var saved = store.Read(name);
+        store.Write(name, saved with { Login = null });
+        run.Out.WriteLine(saved.Login is null ? $"Context {name} has no login" : $"Logged out of context {name}");
+        return ExitCode.Ok;
+    }
+}

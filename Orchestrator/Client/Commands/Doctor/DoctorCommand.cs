@@ -1,0 +1,79 @@
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Doctor;
+
+internal static class DoctorCommand
+{
+    private const string Error = "error";
+
+    /// <summary>Other managers and a slow disk are asked, each with a limit of its own.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    public static CliCommand Build() => new(
+        "doctor", "Diagnose problems with this host and its cluster membership.", RunAsync)
+    {
+        Examples = ["swarmnet doctor", "swarmnet doctor --format json"],
+        Flags = [Flag.Format("table or json", "-f")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        // A finding names its object's namespace unless that is default. A remote credential may select another one.
+        var selectsOther = run.Address is { Namespace: not null } or { Target: not null };
+        var hints = run.Hints with { Namespace = selectsOther ? TargetNamespaces.Default : null };
+        var findings = (await FindAsync(run, ct)).Select(finding => finding with
+        {
+            What = hints.Apply(finding.What),
+            Why = finding.Why is null ? null : hints.Apply(finding.Why),
+            Fix = finding.Fix is null ? null : hints.Apply(finding.Fix),
+        }).ToList();
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(DoctorClient.ToJson(findings)));
+        else
+            Write(run.Out, findings);
+        return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
+    }
+
+    /// <summary>A daemon that does not answer is the first thing that can be wrong.</summary>
+    private static async Task<IReadOnlyList<FindingDto>> FindAsync(Invocation run, CancellationToken ct)
+    {
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        try
+        {
+            return await api.ListFindingsAsync(ct);
+        }
+        catch (CliException e) when (e.ExitCode is ExitCode.Unreachable or ExitCode.NotConverged)
+        {
+            return
+            [
+                new FindingDto
+                {
+                    Severity = Error, Check = "daemon", What = $"{e.Message} ({e.Where})",
+                    Why = "this host cannot participate in a cluster without its daemon; running tasks continue",
+                    Fix = e.Fix,
+                },
+                .. run.Address.SocketPath is not null ? await run.Context.ExamineHost() : [],
+            ];
+        }
+    }
+
+    private static void Write(TextWriter output, IReadOnlyList<FindingDto> findings)
+    {
+        foreach (var finding in findings)
+        {
+            output.WriteLine($"{finding.Severity.ToUpperInvariant(),-6} {finding.Check,-12} {finding.What}");
+            WriteDetail(output, "why", finding.Why);
+            WriteDetail(output, "fix", finding.Fix);
+        }
+    }
+
+    private static void WriteDetail(TextWriter output, string name, string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+            return;
+        output.WriteLine($"{"",-20}{name}: {text.Replace("\n", $"\n{"",-25}", StringComparison.Ordinal)}");
+    }
+}

@@ -1,0 +1,116 @@
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Events;
+
+/// <summary>Shows what happens in the cluster. After a break it goes on behind the last event that it has.</summary>
+internal static class EventsCommand
+{
+    private const string Json = "json";
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    public static CliCommand Build() => new(
+        "events", "Stream cluster events, or show past events from the last 24 hours.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet events --since 1h --filter type=task --filter event=failed",
+            "swarmnet events --since 48123-0 --format json",
+        ],
+        Flags =
+        [
+            Flag.Text(
+                "--since", "Start at a past time (10m, 2026-11-20T17:00:00Z) or after an event's cursor", "time"),
+            Flag.Text("--until", "Stop at this time", "time"),
+            Flag.Filter("type, event, service, node, task, network, secret, config, label"),
+            Flag.Format("json, or a template like '{{.Type}} {{.Action}} {{.Actor.ID}}'"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var since = run.Text("--since");
+        var follower = new Follower(run)
+        {
+            Place = IsPlace(since) ? since : null,
+            Since = since is null || IsPlace(since) ? null : Moment(run, "--since", since),
+            Until = run.Text("--until") is { } until ? Moment(run, "--until", until) : null,
+        };
+        var began = run.Now;
+        var first = await follower.OpenAsync(ct);
+        follower.Since ??= Moment(run, "--since", $"{began.ToUnixTimeSeconds()}");
+        await new Poller(run.Context.Clock, Pause).UntilAsync(async () =>
+        {
+            try
+            {
+                await using var events = first ?? await follower.OpenAsync(ct);
+                first = null;
+                await follower.PrintAsync(events, ct);
+                if (follower.Until is not null)
+                    return true;
+            }
+            catch (IOException) when (!ct.IsCancellationRequested)
+            {
+                // The manager has stopped or is restarting.
+            }
+            await run.Error.WriteLineAsync($"Lost the connection to {run.Address}; reconnecting.");
+            return false;
+        }, ct);
+        return ExitCode.Ok;
+    }
+
+    private static string Moment(Invocation run, string flag, string text) =>
+        run.Read(flag, text, value => TimeSyntax.ParseSince(value, run.Now));
+
+    /// <summary><c>48123-0</c>; no time is written like that.</summary>
+    private static bool IsPlace(string? text) =>
+        text?.Split('-') is [{ Length: > 0 } index, { Length: > 0 } number] && (index + number).All(char.IsAsciiDigit);
+
+    private sealed class Follower(Invocation run)
+    {
+        private readonly string? _format = run.Text("--format");
+        private readonly string? _filters = FilterSyntax.ToJson(run.Filters());
+
+        /// <summary>Of the last event that was printed.</summary>
+        public string? Place { get; set; }
+
+        /// <summary>Unix seconds; of no meaning once there is a place.</summary>
+        public string? Since { get; set; }
+
+        public string? Until { get; init; }
+
+        public Task<Stream> OpenAsync(CancellationToken ct) =>
+            run.Api.StreamEventsAsync(Place, Since, Until, _filters, ct);
+
+        public async Task PrintAsync(Stream events, CancellationToken ct)
+        {
+            using var lines = new StreamReader(events);
+            while (await lines.ReadLineAsync(ct) is { } line)
+            {
+                var document = EventClient.Parse(line);
+                var one = document.Read();
+                if (string.IsNullOrEmpty(_format))
+                    await run.Out.WriteLineAsync(Text(one));
+                else if (_format == Json)
+                    await run.Out.WriteLineAsync(line);
+                else
+                    SingleView.Write(run.Out, document.Json, document.Schema, _format);
+                await run.Out.FlushAsync(ct);
+                Place = one.Place ?? Place;
+            }
+        }
+
+        /// <summary><c>2026-11-20T17:00:00Z service update web (replicas.new=3, replicas.old=2)</c></summary>
+        private static string Text(EventDto one)
+        {
+            var name = one.Actor.Attributes.GetValueOrDefault("name", one.Actor.Id);
+            var more = one.Actor.Attributes.Where(attribute => attribute.Key != "name")
+                .Select(attribute => $"{attribute.Key}={attribute.Value}");
+            var time = DateTimeOffset.FromUnixTimeSeconds(one.Time);
+            var text = $"{time:yyyy-MM-dd'T'HH:mm:ss'Z'} {one.Type} {one.Action} {name}";
+            return more.Any() ? $"{text} ({string.Join(", ", more)})" : text;
+        }
+    }
+}

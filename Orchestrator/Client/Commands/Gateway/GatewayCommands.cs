@@ -1,0 +1,76 @@
+using Orchestrator.Client.Rendering;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Gateway;
+
+internal static class GatewayCommands
+{
+    private const string Trusted = "--trusted-proxy";
+    private const string ProxyProtocol = "--proxy-protocol";
+
+    public static CliCommand BuildInspect() => new("gateway inspect", "Show the gateway's settings.", async (run, ct) =>
+    {
+        var settings = await run.Api.InspectGatewayAsync(ct);
+        ObjectView.Write(run.Out, [settings.Json], settings.Schema, run.Text("--format"));
+        return ExitCode.Ok;
+    })
+    {
+        Examples = ["swarmnet gateway inspect"],
+        Flags = [Flag.Format("json, or a template like '{{.TrustedProxies}}'", "-f")],
+    };
+
+    public static CliCommand BuildUpdate() => new(
+        "gateway update", "Set the load balancers and CDNs that may report a client's address.", UpdateAsync)
+    {
+        Examples =
+        [
+            "swarmnet gateway update --trusted-proxy-add 198.51.100.0/24",
+            "swarmnet gateway update --proxy-protocol-add 10.0.0.5 --proxy-protocol-rm 10.0.0.4",
+        ],
+        Flags =
+        [
+            Flag.List($"{Trusted}-add", "Address or CIDR range whose X-Forwarded-* headers are trusted", "cidr"),
+            Flag.List($"{Trusted}-rm", "Remove a trusted address or CIDR range", "cidr"),
+            Flag.List($"{ProxyProtocol}-add", "Address or CIDR range that may send a PROXY protocol header", "cidr"),
+            Flag.List($"{ProxyProtocol}-rm", "Remove an address or CIDR range from the PROXY protocol peers", "cidr"),
+        ],
+    };
+
+    private static async Task<int> UpdateAsync(Invocation run, CancellationToken ct)
+    {
+        var (trusted, peers) = (RangeEdit.Of(run, Trusted), RangeEdit.Of(run, ProxyProtocol));
+        if (trusted.IsEmpty && peers.IsEmpty)
+            throw CliException.Usage(
+                $"nothing to change: use {Trusted}-add, {Trusted}-rm, {ProxyProtocol}-add or {ProxyProtocol}-rm");
+        var settings = (await run.Api.InspectGatewayAsync(ct)).Read();
+        await run.Api.UpdateGatewayAsync(settings with
+        {
+            TrustedProxies = trusted.Apply(settings.TrustedProxies ?? []),
+            ProxyProtocolPeers = peers.Apply(settings.ProxyProtocolPeers ?? []),
+        }, ct);
+        if (trusted.Added.Concat(peers.Added).Any(range => range.EndsWith("/0", StringComparison.Ordinal)))
+            run.Error.WriteLine("Warning: any client can now forge the address that allow-lists and rate limits see");
+        return ExitCode.Ok;
+    }
+
+    private sealed record RangeEdit(string FlagName, string[] Added, string[] Removed)
+    {
+        public bool IsEmpty => Added.Length + Removed.Length == 0;
+
+        public static RangeEdit Of(Invocation run, string flag) =>
+            new(flag, Read(run, $"{flag}-add"), Read(run, $"{flag}-rm"));
+
+        /// <summary>A mistyped removal is an error, because the range that was meant would stay trusted.</summary>
+        public string[] Apply(IReadOnlyList<string> ranges) => Removed.Except(ranges).FirstOrDefault() is { } unknown
+            ? throw new CliException(
+                ExitCode.NotFound, $"{FlagName}-rm: {unknown} is not in the list", null,
+                "See: swarmnet gateway inspect")
+            : [.. ranges.Except(Removed).Union(Added)];
+
+        private static string[] Read(Invocation run, string flag) =>
+            [.. run.ParseEach(flag, text => text.Split(',').Select(ParseRange).ToArray()).SelectMany(ranges => ranges)];
+
+        private static string ParseRange(string text) => GatewayOptions.ParseCidr(text.Trim())
+            ?? throw new FormatException("expected an IP address or a CIDR range such as 10.0.0.0/8");
+    }
+}

@@ -1,0 +1,20 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Gateway;
+
+/// <summary>API calls for routes and the gateway's settings.</summary>
+internal static class RouteClient
+{
+    private const string Settings = "/swarmnet/v1/gateway";
+
+    /// <param name="service">null for all services</param>
+    public static Task<IReadOnlyList<RouteDto>> ListRoutesAsync(
+        this ApiClient api, string? service, CancellationToken ct) => api.GetAsync(
+        ApiQuery.With("/swarmnet/v1/routes", ("service", service)), () => RouteJson.Wire.IReadOnlyListRouteDto, ct);
+
+    public static Task<ApiDocument<GatewaySettingsDto>> InspectGatewayAsync(this ApiClient api, CancellationToken ct) =>
+        api.GetDocumentAsync(Settings, () => RouteJson.Wire.GatewaySettingsDto, ct);
+
+    public static Task UpdateGatewayAsync(this ApiClient api, GatewaySettingsDto settings, CancellationToken ct) =>
+        api.PostAsync($"{Settings}/update", ApiBody.Of(settings, RouteJson.Wire.GatewaySettingsDto), ct);
+}

@@ -1,0 +1,48 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Gateway;
+
+internal static class RouteListCommand
+{
+    private static readonly string[] Shown = ["Host", "Path", "Service", "Port", "TLS", "Ready", "Status"];
+
+    public static CliCommand Build() => new("route ls", "List the domains and redirects of services.", RunAsync)
+    {
+        Examples = ["swarmnet route ls", "swarmnet route ls --format '{{.URL}} {{.Message}}' shop"],
+        Usage = "[SERVICE]",
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags = [Flag.Format("table, json, or a template like '{{.Host}}'"), Flag.Quiet("Only print URLs")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var routes = await run.Api.ListRoutesAsync(run.Arguments is [var service] ? service : null, ct);
+        foreach (var route in routes.Where(route => route.Message is not null))
+            route.Message = run.Hints.Apply(route.Message!);
+        if (run.IsOn("--quiet"))
+            foreach (var route in routes)
+                run.Out.WriteLine(route.Url);
+        else
+            new ListView<RouteDto>(Columns(), Shown).Write(run.Out, routes, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Column<RouteDto>[] Columns() =>
+    [
+        new("Host", "HOST", route => route.Host),
+        new("Path", "PATH", route => route.Path),
+        new("Service", "SERVICE", route => route.Service),
+        new("Port", "PORT", route => string.Join(", ", route.Ports)),
+        new("TLS", "TLS", route => route.Tls),
+        new("Ready", "READY", route =>
+            route.RedirectTo is null ? route.ReadyTasks.ToString(CultureInfo.InvariantCulture) : ""),
+        new("Status", "STATUS", route =>
+            route is { Status: RouteDto.Ready, RedirectTo: { } host } ? $"redirects to {host}" : route.Status),
+        new("URL", "URL", route => route.Url),
+        new("RedirectTo", "REDIRECT TO", route => route.RedirectTo ?? ""),
+        new("Message", "MESSAGE", route => route.Message ?? ""),
+    ];
+}

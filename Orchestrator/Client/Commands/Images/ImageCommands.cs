@@ -1,0 +1,160 @@
+using System.Globalization;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Images;
+
+internal static class ImageCommands
+{
+    private const string Input = "--input";
+    private const string Node = "--node";
+    private const string OlderThan = "--older-than";
+
+    private static readonly string[] Shown = ["Name", "ID", "Pushed", "Size", "Nodes", "InUse"];
+
+    public static CommandEntry[] Entries =>
+    [
+        new("image", "Manage images without a registry", CommandTopic.Resource)
+        {
+            Children =
+            [
+                new("push", "Send images to the nodes") { Build = BuildPush },
+                new("ls", "List pushed images") { Aliases = ["list"], Build = BuildList },
+                new("untag", "Remove the tags of pushed images") { Build = BuildUntag },
+                new("prune", "Remove unneeded images from the nodes") { Build = BuildPrune },
+            ],
+        },
+    ];
+
+    private static CliCommand BuildPush() => new(
+        "image push", "Send images from the local Docker engine or an archive to the nodes.", PushAsync)
+    {
+        Examples = ["swarmnet image push shop/web:2", "swarmnet image push --input images.tar.gz"],
+        Usage = "[IMAGE...]",
+        MaxArguments = CliCommand.Unlimited,
+        Flags =
+        [
+            Flag.Text(Input, "Archive from docker save or an OCI tool, optionally gzipped; - for stdin", "file", "-i"),
+            Flag.List(Node, "Push only to this node; other nodes get a copy when a task needs it", "node"),
+            Flag.Quiet("Do not show progress"),
+        ],
+    };
+
+    private static CliCommand BuildList() => new(
+        "image ls", "List the images that were pushed to the nodes.", ListAsync)
+    {
+        Examples = ["swarmnet image ls", "swarmnet image ls --format '{{.Reference}} {{.Hostnames}}'"],
+        Flags = [Flag.Format(), Flag.Quiet("Only print references")],
+    };
+
+    private static CliCommand BuildUntag() => new(
+        "image untag", "Remove the tags of pushed images, so that they are resolved in a registry again.",
+        (run, ct) => BatchRun.EachAsync(run, image => UntagAsync(run, image, ct)))
+    {
+        Examples = ["swarmnet image untag shop/web:2"],
+        Names = PushedImageClient.Kind,
+    };
+
+    private static CliCommand BuildPrune() => new(
+        "image prune", "Remove the pulled and pushed images that no task or kept revision needs.", PruneAsync)
+    {
+        Examples = ["swarmnet image prune", "swarmnet image prune --force --older-than 24h"],
+        Flags =
+        [
+            Flag.List(Node, "Remove images only from this node", "node"),
+            Flag.Text(OlderThan, "Keep images that arrived on a node within this time (default 0s)", "duration"),
+            Flag.Switch("--force", "Do not prompt for confirmation", "-f"),
+        ],
+    };
+
+    private static async Task<int> PushAsync(Invocation run, CancellationToken ct)
+    {
+        var tags = run.Arguments.Select(ImageSource.TagOf).Distinct().ToList();
+        var path = run.Text(Input);
+        if (path is "" || (path is null && tags.Count == 0))
+            throw CliException.Usage("no image is specified", null, $"Name an image, or an archive with {Input} FILE.");
+        await RequireSupportAsync(run, ct);
+        if (path is not null)
+            await PushAllAsync(ImageSource.FromArchiveAsync(run, path, tags, ct));
+        else
+            foreach (var tag in tags)
+                await PushAllAsync(ImageSource.FromEngineAsync(run, tag, ct));
+        return ExitCode.Ok;
+
+        async Task PushAllAsync(Task<ImageSource> opening)
+        {
+            using var source = await opening;
+            foreach (var (tag, image) in source.Images)
+            {
+                run.Out.WriteLine(await new ImagePush(run, source.Archive, tag, image).RunAsync(run.List(Node), ct));
+                await run.Out.FlushAsync(ct);
+            }
+        }
+    }
+
+    /// <summary>Fails before a long build or export if the daemon cannot take images.</summary>
+    public static async Task RequireSupportAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            await run.Api.ListPushedImagesAsync(ct);
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            throw new CliException(
+                ExitCode.Failed, "this daemon's version of swarmnet cannot push images", null, "Upgrade the managers.");
+        }
+    }
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var images = (await run.Api.ListPushedImagesAsync(ct))
+            .OrderBy(image => image.Name, NaturalOrder.Instance).ToList();
+        if (run.IsOn("--quiet"))
+            images.ForEach(image => run.Out.WriteLine($"{image.Name}@{image.Digest}"));
+        else
+            new ListView<PushedImageDto>(Columns(run.Now), Shown).Write(run.Out, images, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Column<PushedImageDto>[] Columns(DateTimeOffset now) =>
+    [
+        new("Name", "NAME", image => image.Name),
+        new("ID", "ID", image => ShownWords.Id(image.Digest.Split(':')[^1], inFull: false)),
+        new("Pushed", "PUSHED", image => image.TaggedAt is { } at ? Ages.Ago(at, now) : "(untagged)"),
+        new("Size", "SIZE", image => Amounts.OfBytes(image.Size)),
+        new("Nodes", "NODES", image => image.Nodes.Count.ToString(CultureInfo.InvariantCulture)),
+        new("InUse", "IN USE", image => image.InUse ? "yes" : "no"),
+        new("Reference", "REFERENCE", image => $"{image.Name}@{image.Digest}"),
+        new("Hostnames", "HOSTNAMES", image => string.Join(',', image.Nodes)),
+    ];
+
+    private static async Task UntagAsync(Invocation run, string image, CancellationToken ct)
+    {
+        using var api = PushedImageClient.OpenPatient(run);
+        var results = await api.UntagImageAsync(ImageSource.TagOf(image), ct);
+        var problems = results.Count(node => NodeResults.WriteProblem(run, node));
+        if (problems > 0)
+            throw new CliException(
+                ExitCode.Failed, $"some nodes still have the tag {image}", null,
+                "Repeat the command when they are available, or remove them with swarmnet node rm.");
+    }
+
+    private static async Task<int> PruneAsync(Invocation run, CancellationToken ct)
+    {
+        var minAge = run.Parse(OlderThan, DurationSyntax.ParseNanoseconds) ?? 0;
+        if (!run.IsOn("--force"))
+            await Confirmation.AskAsync(
+                run, "This removes unneeded images, including pushed images that no service uses yet. Continue?", ct);
+        using var api = PushedImageClient.OpenPatient(run);
+        var results = await api.PruneImagesAsync(run.List(Node), minAge / 1_000_000_000, ct);
+        foreach (var node in results)
+        {
+            foreach (var image in node.Removed ?? [])
+                run.Out.WriteLine($"{node.Hostname}: removed {image}");
+            NodeResults.WriteProblem(run, node);
+        }
+        if (results.All(node => node.Removed is null))
+            run.Error.WriteLine("No image was removed.");
+        return results.Any(node => node.Error is not null) ? ExitCode.Failed : ExitCode.Ok;
+    }
+}

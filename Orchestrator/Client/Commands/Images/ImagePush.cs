@@ -1,0 +1,112 @@
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Commands.Images;
+
+/// <summary>Sends one image to the nodes, each of which gets only the layers that it lacks.</summary>
+internal sealed class ImagePush(Invocation run, Stream archive, string tag, ArchivedImage image)
+{
+    private const int NodesAtOnce = 4;
+    private const int BarWidth = 20;
+
+    private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly string _reference = $"{tag}@{image.Config.Digest}";
+    private readonly Lock _lock = new();
+    private readonly bool _isQuiet = run.IsOn("--quiet");
+    private ProgressPrinter? _bar;
+    private long _drawnAt;
+    private long _sent;
+    private long _total;
+
+    /// <inheritdoc cref="ImagePushRequestDto.IsBuild"/>
+    public bool IsBuild { get; init; }
+
+    /// <param name="nodes">empty for all</param>
+    /// <returns>the reference that pins the image</returns>
+    /// <exception cref="CliException">a node failed, or none could take the image</exception>
+    public async Task<string> RunAsync(IReadOnlyList<string> nodes, CancellationToken ct)
+    {
+        using var api = PushedImageClient.OpenPatient(run);
+        var plan = await PlanAsync(api, nodes, ct);
+        var results = plan.Nodes.ToArray();
+        var sent = new long[results.Length];
+        _total = results.Where(IsUsable).Sum(node => ImageTransfer.LengthOf(image, node.PresentLayers));
+        _bar = !_isQuiet && run.Context is { ErrorIsTerminal: true, IsDumb: false }
+            ? ProgressPrinter.For(run.Context)
+            : null;
+        await Parallel.ForAsync(
+            0, results.Length, new ParallelOptions { MaxDegreeOfParallelism = NodesAtOnce, CancellationToken = ct },
+            async (i, token) =>
+            {
+                if (IsUsable(results[i]))
+                    (results[i], sent[i]) = await SendAsync(api, results[i], plan.TaggedAt, token);
+            });
+        _bar?.Show(Array.Empty<string>());
+        foreach (var (node, bytes) in results.Zip(sent))
+            if (!NodeResults.WriteProblem(run, node) && !_isQuiet)
+                run.Error.WriteLine($"{node.Hostname}: sent {image.Layers.Length - node.PresentLayers} of "
+                    + $"{image.Layers.Length} layers of {tag} ({Amounts.OfBytes(bytes)})");
+        if (!results.Any(IsUsable))
+            throw new CliException(ExitCode.Failed, $"no node received {tag}");
+        if (results.Count(node => node.Error is not null) is var failed and > 0)
+            throw new CliException(
+                ExitCode.Failed, $"pushing {tag} failed on {failed} of {results.Length} nodes", null,
+                "The other nodes have the image, and the tag refers to it. Push again to retry.");
+        return _reference;
+    }
+
+    private static bool IsUsable(NodeImageResultDto node) => node is { Skipped: null, Error: null };
+
+    private Task<ImagePushPlanDto> PlanAsync(ApiClient api, IReadOnlyList<string> nodes, CancellationToken ct)
+    {
+        var platform = image.Config.Platform;
+        return api.PlanPushAsync(
+            new ImagePushRequestDto
+            {
+                Image = _reference, Layers = image.Config.Layers, Nodes = nodes, IsBuild = IsBuild,
+                Platform = new ImagePlatformDto { Os = platform.Os, Architecture = platform.Architecture },
+            },
+            ct);
+    }
+
+    private async Task<(NodeImageResultDto Result, long Bytes)> SendAsync(
+        ApiClient api, NodeImageResultDto node, long taggedAt, CancellationToken ct)
+    {
+        var omitted = node.PresentLayers;
+        var bytes = ImageTransfer.LengthOf(image, omitted);
+        var result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, Transfer(omitted), ct);
+        if (!result.NeedsAllLayers)
+            return (result with { PresentLayers = omitted }, bytes);
+        var whole = ImageTransfer.LengthOf(image, 0);
+        lock (_lock)
+            _total += whole;
+        return (await api.PushImageAsync(_reference, node.NodeId, taggedAt, Transfer(0), ct), bytes + whole);
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> Transfer(int omitted)
+    {
+        foreach (var chunk in ImageTransfer.Encode(archive, image, omitted))
+        {
+            yield return chunk;
+            Advance(chunk.Length);
+        }
+    }
+
+    private void Advance(int bytes)
+    {
+        var clock = run.Context.Clock;
+        lock (_lock)
+        {
+            _sent += bytes;
+            if (_bar is null || (_sent < _total && clock.GetElapsedTime(_drawnAt) < RedrawInterval))
+                return;
+            _drawnAt = clock.GetTimestamp();
+            var filled = new string('=', (int)(BarWidth * _sent / _total));
+            var line = $"[{filled,-BarWidth}] {Amounts.OfBytes(_sent)} of {Amounts.OfBytes(_total)}"
+                + (_sent < _total ? "" : ", unpacking") + $": {tag}";
+            _bar.Show([ShownWords.Truncate(line, Math.Max(run.Context.TerminalSize().Width - 1, 2))]);
+        }
+    }
+}

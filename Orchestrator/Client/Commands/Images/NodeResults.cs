@@ -1,0 +1,14 @@
+namespace Orchestrator.Client.Commands.Images;
+
+internal static class NodeResults
+{
+    /// <returns>whether the node was skipped or failed</returns>
+    public static bool WriteProblem(Invocation run, NodeImageResultDto node)
+    {
+        if (node.Skipped is not null)
+            run.Error.WriteLine($"{node.Hostname}: skipped: {node.Skipped}");
+        if (node.Error is not null)
+            run.Error.WriteLine($"{node.Hostname}: failed: {node.Error}");
+        return node is not { Skipped: null, Error: null };
+    }
+}

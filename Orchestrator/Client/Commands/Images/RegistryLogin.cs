@@ -1,0 +1,107 @@
+using Orchestrator.Client.Credentials;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Commands.Images;
+
+/// <summary>Credentials of registries, which <c>--with-registry-auth</c> gives to a service.</summary>
+internal static class RegistryLogin
+{
+    private const string FromInput = "--password-stdin";
+
+    public static CliCommand BuildLogin() => new(
+        "login", "Log in to an image registry and store the credentials as docker does.", LoginAsync)
+    {
+        Examples =
+        [
+            "swarmnet login --username dev registry.example.com",
+            "swarmnet login --username ci --password-stdin registry.example.com <password",
+        ],
+        Usage = "[REGISTRY]",
+        MaxArguments = 1,
+        Flags =
+        [
+            Flag.Text("--username", "Registry username", alias: "-u"),
+            Flag.Switch(FromInput, "Read the password from standard input (default: prompt)"),
+        ],
+    };
+
+    public static CliCommand BuildLogout() => new(
+        "logout", "Remove the stored credentials for an image registry.", LogoutAsync)
+    {
+        Examples = ["swarmnet logout registry.example.com"],
+        Usage = "[REGISTRY]",
+        MaxArguments = 1,
+    };
+
+    private static async Task<int> LoginAsync(Invocation run, CancellationToken ct)
+    {
+        var registry = Registry(run);
+        var user = run.Text("--username") is { Length: > 0 } name
+            ? name
+            : throw CliException.Usage("a username is required", null, "Use: swarmnet login --username USER REGISTRY");
+        var store = new CredentialStore(run.Context);
+        var credentials = new RegistryCredentials
+        {
+            User = user, Password = await PasswordAsync(run, ct), Server = registry,
+        };
+        var token = await CheckAsync(run, credentials, ct);
+        await store.SaveAsync(registry, token.Length == 0
+            ? credentials
+            : new RegistryCredentials { User = user, IdentityToken = token, Server = registry }, ct);
+        if (store.FileOf(registry) is { } file)
+            run.Error.WriteLine($"Warning: the password is stored unencrypted in {file}. To protect it, configure a "
+                + "credential helper with credsStore in that file.");
+        run.Out.WriteLine("Login Succeeded");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> LogoutAsync(Invocation run, CancellationToken ct)
+    {
+        var registry = Registry(run);
+        run.Out.WriteLine(await new CredentialStore(run.Context).RemoveAsync(registry, ct)
+            ? $"Removed the credentials for {registry}"
+            : $"Not logged in to {registry}");
+        return ExitCode.Ok;
+    }
+
+    private static string Registry(Invocation run)
+    {
+        var registry = run.Arguments.Count == 0 ? ImageName.DockerHub : RegistryCredentials.HostOf(run.Arguments[0]);
+        return ImageName.IsRegistry(registry)
+            ? registry
+            : throw CliException.Usage(
+                $"\"{run.Arguments[0]}\" is not a valid registry", null, "Example: registry.example.com:5000");
+    }
+
+    private static async Task<string> PasswordAsync(Invocation run, CancellationToken ct)
+    {
+        string? password;
+        if (run.IsOn(FromInput))
+        {
+            using var input = new StreamReader(run.Context.OpenInput());
+            password = (await input.ReadToEndAsync(ct)).TrimEnd('\r', '\n');
+        }
+        else
+        {
+            password = run.Context.AskSecret("Password: ");
+        }
+        return password is { Length: > 0 }
+            ? password
+            : throw CliException.Usage(
+                "a password is required", null, $"Provide it with {FromInput}, or run the command in a terminal.");
+    }
+
+    /// <summary>The daemon asks the registry, since it is the nodes that will.</summary>
+    /// <returns>what is to be kept instead of the password; empty: nothing</returns>
+    private static async Task<string> CheckAsync(Invocation run, RegistryCredentials credentials, CancellationToken ct)
+    {
+        try
+        {
+            return (await run.Api.CheckLoginAsync(credentials, ct)).IdentityToken;
+        }
+        catch (CliException e) when (e.Status is not null)
+        {
+            throw new CliException(ExitCode.Failed, e.Message, null, "Nothing was stored.");
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Imports.Planning;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>
+/// Lets one command at a time move a service. A newer command takes the service over, and the older one fails at its
+/// next step, so a killed command leaves no lock behind. Swarm's version check makes each step atomic.
+/// </summary>
+internal static class CutoverClaim
+{
+    /// <summary>A command's first change of a service. It fails if the plan was made for another state.</summary>
+    public static Task ClaimAsync(
+        this OldSwarmClient old, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
+        old.ChangeServiceAsync(service.Id, spec =>
+        {
+            var now = new OldService(service.Current, spec);
+            return now.Record?.Owner != service.Record?.Owner || now.Record?.Phase != service.Record?.Phase
+                ? throw Lost(service)
+                : JsonNode.DeepEquals(now.Original, service.Original) ? Sign(service, change(spec))
+                : throw new CliException(ExitCode.Conflict, $"Swarm service {service.Name} has just been changed");
+        }, ct);
+
+    public static Task ChangeClaimedAsync(
+        this OldSwarmClient old, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
+        old.ChangeServiceAsync(
+            service.Id, spec => IsClaimed(service, spec) ? Sign(service, change(spec)) : throw Lost(service), ct);
+
+    public static async Task<bool> IsClaimedAsync(this OldSwarmClient old, OldService service, CancellationToken ct) =>
+        IsClaimed(service, await old.ReadSpecAsync(service.Id, ct));
+
+    public static async Task RequireClaimsAsync(
+        this OldSwarmClient old, IEnumerable<OldService> services, CancellationToken ct)
+    {
+        foreach (var service in services)
+            if (!await old.IsClaimedAsync(service, ct))
+                throw Lost(service);
+    }
+
+    public static CliException Lost(OldService service) => new(
+        ExitCode.Conflict, $"another command has taken over Swarm service {service.Name}", null,
+        "Wait until that command has ended, and check the state with swarmnet import swarm.");
+
+    private static bool IsClaimed(OldService service, JsonObject spec) =>
+        CutoverRecord.Of(spec)?.Owner == service.Current.Version.Index;
+
+    private static JsonObject Sign(OldService service, JsonObject spec) => CutoverRecord.Of(spec) is { } record
+        ? (record with { Owner = service.Current.Version.Index }).Store(spec)
+        : spec;
+}

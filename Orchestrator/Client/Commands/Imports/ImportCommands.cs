@@ -1,0 +1,187 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Specs;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary><c>swarmnet import</c>. An argument names a stack, or a service that is in no stack.</summary>
+internal static class ImportCommands
+{
+    private const string All = "--all";
+
+    public static CommandEntry Entry => new("import", "Move stacks from Docker Swarm", CommandTopic.Cluster)
+    {
+        Children =
+        [
+            new("swarm", "Show the plan for importing a swarm") { Build = BuildPlan },
+            new("prepare", "Copy node labels, networks, configs and secrets") { Build = BuildPrepare },
+            new("cutover", "Stop stacks in Swarm and start them here") { Build = BuildCutover },
+            new("rollback", "Return stacks to Swarm") { Build = BuildRollback },
+        ],
+    };
+
+    private static Option Accept => Flag.List(
+        ImportRun.AcceptFlag, "Continue despite these kinds of warnings, which the plan names", "kinds");
+
+    private static Option AssumeDown => Flag.List(
+        ImportRun.AssumeDownFlag, "Treat this unreachable node as powered off, so that its tasks have ended", "node");
+
+    private static Option VolumeChoice => Flag.List(
+        ImportRun.VolumeFlag, "Choose the copy of a volume that no running task uses, NAME=NODE", "copy");
+
+    private static Option Timeout =>
+        Flag.Text("--timeout", "Maximum time for each wait; exits with code 6 on timeout (default 5m)", "duration");
+
+    private static Option[] PlanFlags => [.. ImportRun.ConnectionFlags, VolumeChoice, AssumeDown];
+
+    private static Option[] PrepareFlags => [.. ImportRun.ConnectionFlags, .. SecretSources.Flags, Accept, Timeout];
+
+    private static Option[] CutoverFlags =>
+    [
+        .. ImportRun.ConnectionFlags, .. SecretSources.Flags, Accept, VolumeChoice, AssumeDown, Timeout,
+        Flag.Switch(All, "Cut over everything, one group of linked stacks after the other"),
+        Flag.Switch(ImageFlags.WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
+    ];
+
+    private static Option[] RollbackFlags =>
+    [
+        .. ImportRun.ConnectionFlags, Accept, AssumeDown, Timeout,
+        Flag.Switch(All, "Roll back everything that was cut over"),
+    ];
+
+    private static CliCommand BuildPlan() => new(
+        "import swarm", "Read a running Docker swarm, and show what an import would create and what it cannot carry "
+        + "over. Nothing is changed.", PlanAsync)
+    {
+        Examples =
+        [
+            "swarmnet import swarm --from unix:///var/run/docker.sock",
+            "swarmnet import swarm --from ssh://root@manager1 shop",
+        ],
+        Usage = "[STACK...]",
+        MaxArguments = CliCommand.Unlimited,
+        Flags = PlanFlags,
+    };
+
+    private static CliCommand BuildPrepare() => new(
+        "import prepare", "Copy the node labels, networks, configs and secrets of a Docker swarm, or of some of its "
+        + "stacks. No service is stopped or created.", PrepareAsync)
+    {
+        Examples = ["swarmnet import prepare --from unix:///var/run/docker.sock --secrets-dir secrets"],
+        Usage = "[STACK...]",
+        MaxArguments = CliCommand.Unlimited,
+        Flags = PrepareFlags,
+    };
+
+    private static CliCommand BuildCutover() => new(
+        "import cutover", "Stop stacks, or services outside stacks, in a Docker swarm, and start them in this cluster "
+        + "on the same data. Run it again to finish an interrupted cutover.", CutOverAsync)
+    {
+        Examples =
+        [
+            "swarmnet import cutover --from unix:///var/run/docker.sock --read-secrets busybox shop",
+            "swarmnet import cutover --from ssh://root@manager1 --secrets-dir secrets --all",
+        ],
+        Usage = "[STACK...]",
+        MaxArguments = CliCommand.Unlimited,
+        Flags = CutoverFlags,
+    };
+
+    private static CliCommand BuildRollback() => new(
+        "import rollback", "Remove imported stacks from this cluster, and start them again in the Docker swarm on the "
+        + "same data. It also reverses an interrupted cutover.", RollBackAsync)
+    {
+        Examples = ["swarmnet import rollback --from unix:///var/run/docker.sock shop"],
+        Usage = "[STACK...]",
+        MaxArguments = CliCommand.Unlimited,
+        Flags = RollbackFlags,
+    };
+
+    private static async Task<int> PlanAsync(Invocation run, CancellationToken ct)
+    {
+        using var import = new ImportRun(run, PlanFlags);
+        var scene = await import.ReadAsync(ct);
+        var objects = new ObjectPlan(scene, Named(run));
+        var plans = CutoverPlan.For(scene, Named(run) ?? scene.Units);
+        foreach (var plan in plans)
+            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, scene.New, plan, objects.Labels.Count == 0, ct));
+        PlanText.Write(run.Out, scene, objects, plans, Named(run) ?? scene.Units);
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> PrepareAsync(Invocation run, CancellationToken ct)
+    {
+        using var import = new ImportRun(run, PrepareFlags);
+        var scene = await import.ReadAsync(ct);
+        await ObjectImport.RunAsync(import, scene, new ObjectPlan(scene, Named(run)), CutoverPlan.General(scene), ct);
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> CutOverAsync(Invocation run, CancellationToken ct)
+    {
+        RequireSelection(run);
+        using var import = new ImportRun(run, CutoverFlags);
+        var scene = await import.ReadAsync(ct);
+        var units = Named(run) ?? [.. scene.Units];
+        foreach (var unit in units.Where(scene.IsMoved))
+            import.Log($"{unit} is already in swarmnet.");
+        var plans = CutoverPlan.For(scene, units);
+        var objects = new ObjectPlan(scene, Named(run));
+        if (plans.All(plan => plan.IsUnderWay))
+            objects.Findings.RemoveAll(finding => !finding.Blocks);
+        await ObjectImport.RunAsync(
+            import, scene, objects, [.. CutoverPlan.General(scene), .. plans.SelectMany(Open)], ct);
+
+        scene = await import.ReadAsync(ct);
+        foreach (var plan in plans)
+            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, scene.New, plan, checksPlacement: true, ct));
+        import.Require(plans.SelectMany(Open), "the cutover has open points, so no service was stopped");
+        foreach (var group in plans)
+        {
+            // Tasks may have moved while the earlier groups were cut over.
+            scene = await import.ReadAsync(ct);
+            foreach (var plan in CutoverPlan.For(scene, group.Units).Where(plan => plan.Services.Count > 0))
+            {
+                import.Require(Open(plan), $"{plan.Title} has open points, so it was not stopped");
+                await new StackCutover(import, scene.New, plan).RunAsync(ct);
+                import.Log($"Now in swarmnet: {plan.Title}");
+                run.Error.WriteLine(
+                    $"To return to Swarm: swarmnet import rollback {import.Source} {string.Join(' ', plan.Units)}");
+            }
+        }
+        return ExitCode.Ok;
+
+        static IEnumerable<ImportFinding> Open(CutoverPlan plan) =>
+            plan.Findings.Where(finding => finding.Blocks || !plan.IsUnderWay);
+    }
+
+    private static async Task<int> RollBackAsync(Invocation run, CancellationToken ct)
+    {
+        RequireSelection(run);
+        using var import = new ImportRun(run, RollbackFlags);
+        var scene = await import.ReadAsync(ct);
+        await import.Old.RemoveReadersAsync(ct);
+        var plan = new ReturnPlan(scene, Named(run) ?? [.. scene.Units]);
+        // Once swarmnet's services are gone, a warning would only prolong the downtime.
+        import.Require(
+            plan.Findings.Where(finding => finding.Blocks || plan.Removed.Count > 0),
+            "the rollback has open points, so nothing was changed");
+        foreach (var unit in run.Arguments.Except(plan.Units))
+            import.Log($"{unit} is not cut over.");
+        if (plan.Services.Count == 0)
+            return ExitCode.Ok;
+        foreach (var note in plan.Findings.Where(finding => finding.Risk is null))
+            run.Error.WriteLine(note);
+        await new StackReturn(import, scene.Old, plan).RunAsync(ct);
+        import.Log($"Back in Swarm: {string.Join(", ", plan.Units)}");
+        return ExitCode.Ok;
+    }
+
+    private static IReadOnlyList<string>? Named(Invocation run) => run.Arguments.Count > 0 ? run.Arguments : null;
+
+    private static void RequireSelection(Invocation run)
+    {
+        if (run.IsOn(All) == run.Arguments.Count > 0)
+            throw CliException.Usage($"name the stacks, or use {All}, but not both");
+    }
+}

@@ -1,0 +1,142 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Specs;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>One import command with its connections to both clusters.</summary>
+internal sealed class ImportRun : IDisposable
+{
+    public const string AcceptFlag = "--accept";
+    public const string AssumeDownFlag = "--assume-down";
+    public const string VolumeFlag = "--volume";
+
+    private const string FromFlag = "--from";
+    private const string CertificatesFlag = "--from-certs";
+    private const int MaxReasons = 10;
+
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(300);
+
+    private readonly HashSet<string> _given;
+
+    /// <param name="flags">of the command; asking for any other one would throw</param>
+    public ImportRun(Invocation run, IEnumerable<Option> flags)
+    {
+        (Run, _given) = (run, [.. flags.Select(flag => flag.Name).Where(run.IsGiven)]);
+        if (run.Address.Namespace is not (null or "default"))
+            throw CliException.Usage(
+                "a swarm can be imported only into the default namespace", null,
+                "Other namespaces add a prefix to the names of volumes, so tasks would not find their data.");
+        if (List(AcceptFlag).Except(ImportRisks.All).FirstOrDefault() is { } unknown)
+            throw CliException.Usage(
+                $"{AcceptFlag} {unknown}: unknown warning", null, "The plan shows the value next to each warning.");
+        Timeout = (_given.Contains("--timeout") ? ConvergenceOptions.Timeout(run) : null) ?? DefaultTimeout;
+        var from = run.Text(FromFlag) ?? throw CliException.Usage(
+            $"{FromFlag} is required", null, $"On a manager of the old swarm: {FromFlag} unix:///var/run/docker.sock");
+        Old = new OldSwarmClient(
+            new AddressSelection(run.Globals, run.Context).OfEngine(from, run.Text(CertificatesFlag), FromFlag),
+            run.Context.Clock);
+    }
+
+    public static IEnumerable<Option> ConnectionFlags =>
+    [
+        Flag.Text(FromFlag, "Docker engine of a manager of the old swarm: unix:///PATH, tcp://HOST:PORT or "
+            + "ssh://USER@HOST", "address"),
+        Flag.Text(CertificatesFlag, "Directory with ca.pem, cert.pem and key.pem for a tcp:// address (default: "
+            + "Docker's, if DOCKER_TLS_VERIFY is set)", "path"),
+    ];
+
+    public Invocation Run { get; }
+
+    public OldSwarmClient Old { get; }
+
+    /// <summary>For each wait.</summary>
+    public TimeSpan Timeout { get; }
+
+    /// <summary>The part that a suggested command needs to reach the same swarm.</summary>
+    public string Source => $"{FromFlag} {Run.Text(FromFlag)}"
+        + (Run.Text(CertificatesFlag) is { } path ? $" {CertificatesFlag} {path}" : "");
+
+    public async Task<ImportScene> ReadAsync(CancellationToken ct)
+    {
+        var old = await Old.ReadAsync(ct);
+        var cluster = await Run.Api.ReadClusterAsync(
+            old.Services.Select(service => service.Spec.TaskTemplate!.ContainerSpec!.Image).OfType<string>(), ct);
+        if (cluster.Nodes.Any(node => node.Id == old.NodeId))
+            throw CliException.Usage($"{FromFlag} names this swarmnet cluster", null, "Name Docker's own socket.");
+        var scene = new ImportScene(old, cluster)
+        {
+            AssumedDown = List(AssumeDownFlag).ToHashSet(),
+            VolumeChoices = _given.Contains(VolumeFlag)
+                ? Run.Map(VolumeFlag)!
+                : ImmutableDictionary<string, string>.Empty,
+        };
+        scene.RequireUnits(Run.Arguments);
+        var volumes = old.Services.SelectMany(service => TaskStorage.Of(service, cluster))
+            .Where(storage => storage.Kind == StorageKind.Local).Select(storage => storage.Name);
+        return scene.VolumeChoices.Keys.Except(volumes).FirstOrDefault() is { } unused
+            ? throw CliException.Usage($"{VolumeFlag} {unused}: no Swarm service mounts a local volume of that name")
+            : scene;
+    }
+
+    /// <exception cref="CliException">something is blocked, or a warning is not accepted</exception>
+    public void Require(IEnumerable<ImportFinding> findings, string what)
+    {
+        var open = findings.Where(one => one.Blocks || (one.Risk is { } risk && !List(AcceptFlag).Contains(risk)))
+            .Distinct().ToList();
+        if (open.Count > 0)
+            throw new CliException(ExitCode.Conflict, what, string.Join('\n', open), open.Exists(one => one.Blocks)
+                ? "Remove the causes, then run the command again."
+                : $"To continue anyway, add: {AcceptFlag} {string.Join(',', open.Select(one => one.Risk).Distinct())}");
+    }
+
+    public void Log(string line)
+    {
+        Run.Out.WriteLine(line);
+        Run.Out.Flush();
+    }
+
+    /// <param name="goal">follows "waiting for"</param>
+    /// <param name="obstacles">returns nothing once the goal is reached</param>
+    /// <exception cref="CliException">the time is over</exception>
+    public async Task WaitAsync(
+        string goal, Func<CancellationToken, Task<IEnumerable<string>>> obstacles, CancellationToken ct)
+    {
+        Log($"Waiting for {goal}");
+        List<string> reasons = [];
+        var poller = new Poller(Run.Context.Clock, Period, Run.Error.WriteLine) { Limit = Timeout };
+        if (!await poller.UntilAsync(async () => (reasons = [.. (await obstacles(ct)).Take(MaxReasons)]) is [], ct))
+            throw new CliException(ExitCode.NotConverged, $"timed out waiting for {goal}", string.Join('\n', reasons));
+    }
+
+    /// <summary>Runs steps that leave stacks stopped if they fail, and then says how to go on.</summary>
+    public async Task GuardAsync(IEnumerable<string> units, Func<Task> steps)
+    {
+        var arguments = $"{Source} {string.Join(' ', units)}";
+        var auth = _given.Contains(ImageFlags.WithAuth) ? $"{ImageFlags.WithAuth} " : "";
+        var ways = $"To finish in swarmnet: swarmnet import cutover {auth}{arguments}\n"
+            + $"To return to Swarm: swarmnet import rollback {arguments}";
+        try
+        {
+            await steps();
+        }
+        catch (CliException e)
+        {
+            throw new CliException(e.ExitCode, e.Message, e.Where, e.Fix is null ? ways : $"{e.Fix}\n{ways}");
+        }
+        catch (OperationCanceledException)
+        {
+            Run.Error.WriteLine($"Interrupted: the services may be stopped in both systems.\n{ways}");
+            throw;
+        }
+    }
+
+    public void Dispose() => Old.Dispose();
+
+    private IEnumerable<string> List(string flag) =>
+        (_given.Contains(flag) ? Run.List(flag) : []).SelectMany(text => text.Split(','));
+}

@@ -1,0 +1,112 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Clustering;
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>Reads the swarmnet cluster for an import. Its engine routes also show Swarm's containers.</summary>
+internal static class NewClusterClient
+{
+    private const string UnreachableHeader = "X-Swarmnet-Unreachable-Nodes";
+    private const string SwarmPrefix = "com.docker.swarm.";
+
+    /// <param name="images">those without a digest are looked up on the nodes</param>
+    public static async Task<NewCluster> ReadClusterAsync(
+        this ApiClient api, IEnumerable<string> images, CancellationToken ct)
+    {
+        var cluster = await api.ReadClusterTasksAsync(ct);
+        var (volumes, unreachable) = await api.GetWithHeaderAsync("/volumes", UnreachableHeader, ct);
+        var hosts = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
+        foreach (var image in images.Distinct().Where(image => !ImageName.IsFixed(image)))
+            hosts[image] = await HostsWithAsync(api, image, ct);
+        return cluster with
+        {
+            Swarm = await api.GetSwarmAsync(ct),
+            Services = await api.ListServicesAsync(null, withStatus: false, ct),
+            Networks = await api.ListNetworksAsync(null, ct),
+            Secrets = await api.ListFilesAsync(TaskFileClient.Secret, null, ct),
+            Configs = await api.ListFilesAsync(TaskFileClient.Config, null, ct),
+            Volumes = await api.ListVolumesAsync(null, ct),
+            Engines = cluster.Engines with { Reached = Without(cluster.Engines.Reached, unreachable) },
+            EngineVolumes = [.. Items(volumes["Volumes"]).Where(volume => volume["Node"] is not null).Select(Volume)],
+            Images = hosts,
+        };
+    }
+
+    /// <summary>Only the nodes, tasks and containers.</summary>
+    public static async Task<NewCluster> ReadClusterTasksAsync(this ApiClient api, CancellationToken ct)
+    {
+        var nodes = await api.ListNodesAsync(null, ct);
+        var tasks = await api.ListTasksAsync([], ct);
+        var (containers, unreachable) = await api.GetWithHeaderAsync("/containers/json", UnreachableHeader, ct);
+        var engines = nodes.Where(node => node.Status.State != "down"
+            && node.Description.Engine.Labels?.GetValueOrDefault(LabelNames.Runtime) == "docker");
+        return new NewCluster
+        {
+            Nodes = nodes,
+            Tasks = tasks,
+            Engines = new(
+                Without(engines.Select(NameSearch.NameOf), unreachable),
+                [.. Items(containers).Where(one => (string?)one["State"] != "unknown").Select(Container)]),
+        };
+    }
+
+    private static async Task<IReadOnlyList<string>> HostsWithAsync(ApiClient api, string image, CancellationToken ct)
+    {
+        try
+        {
+            var path = $"/images/{string.Join('/', image.Split('/').Select(Uri.EscapeDataString))}/json";
+            var found = await api.GetDocumentAsync(path, () => WireJson.Default.String, ct);
+            return [.. Items(found.Json["Nodes"]).Select(node => (string)node!)];
+        }
+        catch (CliException e) when (e.Status is 400 or 404)
+        {
+            return [];
+        }
+    }
+
+    private static HashSet<string> Without(IEnumerable<string> hosts, string? header) =>
+        [.. hosts.Except((header ?? "").Split(',').Select(Uri.UnescapeDataString))];
+
+    private static IEnumerable<JsonNode> Items(JsonNode? list) => (list as JsonArray ?? []).OfType<JsonNode>();
+
+    private static DockerVolumeCopy Volume(JsonNode volume) => new(
+        (string)volume["Node"]!, ((string?)volume["Name"] ?? "").Split('/')[^1], new DriverDto
+        {
+            Name = (string?)volume["Driver"],
+            Options = (volume["Options"] as JsonObject)?.ToDictionary(one => one.Key, one => (string?)one.Value ?? ""),
+        });
+
+    private static HostContainer Container(JsonNode container)
+    {
+        string Label(string name) => (string?)container["Labels"]?[name] ?? "";
+
+        // "/HOST/NAME"; links add longer names.
+        var name = Items(container["Names"]).Select(one => ((string)one!).Split('/')).MinBy(parts => parts.Length);
+        return new(name?.ElementAtOrDefault(1) ?? "", (string?)container["Id"] ?? "", name?[^1] ?? "")
+        {
+            ServiceId = Label(SwarmPrefix + "service.id"),
+            ServiceName = Label(SwarmPrefix + "service.name"),
+            NodeId = Label(SwarmPrefix + "node.id"),
+            IsOfSwarmnet = Label(LabelNames.TaskId).Length > 0,
+            Volumes =
+            [
+                .. Items(container["Mounts"]).Where(mount => (string?)mount["Type"] == "volume").Select(mount =>
+                    new MountDto
+                    {
+                        Source = (string?)mount["Name"], Target = (string?)mount["Destination"],
+                        ReadOnly = (bool?)mount["RW"] == false,
+                    }),
+            ],
+        };
+    }
+}

@@ -1,0 +1,76 @@
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Secrets;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>Carries out an <see cref="ObjectPlan"/>. All secrets are read before anything is created.</summary>
+internal static class ObjectImport
+{
+    /// <param name="others">findings that must not be open either</param>
+    public static async Task RunAsync(
+        ImportRun import, ImportScene scene, ObjectPlan plan, IEnumerable<ImportFinding> others, CancellationToken ct)
+    {
+        var (api, sources) = (import.Run.Api, new SecretSources(import));
+        var data = sources.ReadFiles(scene.Old);
+        var withoutFile = plan.Secrets.Where(secret => !data.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
+        await import.Old.RemoveReadersAsync(ct);
+        import.Require(
+            [
+                .. others, .. plan.Findings, .. withoutFile[false].Where(plan.IsUsed).Select(SecretSources.Missing),
+                .. await DifferingAsync(import, scene, data, ct),
+            ],
+            "the import has open points, so nothing was changed");
+        foreach (var secret in withoutFile[false])
+            import.Run.Error.WriteLine($"Warning: the unused secret {secret.Spec.Name} has no data, and is skipped");
+        if (withoutFile[true].ToList() is [_, ..] unread)
+            foreach (var (name, value) in await sources.ReadThroughTaskAsync(scene.Old, unread, ct))
+                data[name] = value;
+
+        foreach (var (node, added) in plan.Labels)
+        {
+            import.Log($"Labeling node {NameSearch.NameOf(node)}");
+            var labels = added.Concat(node.Spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
+            await api.UpdateNodeAsync(node, node.Spec with { Labels = labels }, force: false, ct);
+        }
+        foreach (var network in plan.Networks)
+        {
+            import.Log($"Creating network {network.Name}");
+            if ((await api.CreateNetworkAsync(network, ct)).Warning is { Length: > 0 } warning)
+                import.Run.Error.WriteLine($"Warning: {warning}");
+        }
+        foreach (var config in plan.Configs)
+        {
+            import.Log($"Creating config {config.Name}");
+            await api.CreateFileAsync(TaskFileClient.Config, config, ct);
+        }
+        foreach (var secret in plan.Secrets.Select(one => one.Spec).Where(one => data.ContainsKey(one.Name!)))
+        {
+            import.Log($"Creating secret {secret.Name}");
+            await api.CreateFileAsync(
+                TaskFileClient.Secret, secret with { Data = data[secret.Name!], Driver = null }, ct);
+        }
+    }
+
+    /// <summary>An update with the same labels changes nothing, and is refused if the data differs.</summary>
+    private static async Task<List<ImportFinding>> DifferingAsync(
+        ImportRun import, ImportScene scene, Dictionary<string, byte[]> files, CancellationToken ct)
+    {
+        var findings = new List<ImportFinding>();
+        foreach (var secret in scene.New.Secrets.Where(one => files.ContainsKey(one.Spec.Name!)))
+            try
+            {
+                await import.Run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, new TaskFileSpecDto
+                {
+                    Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = files[secret.Spec.Name!],
+                }, ct);
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.ImmutableField)
+            {
+                findings.Add(ImportFinding.Warning(ImportRisks.Existing, $"secret {secret.Spec.Name}",
+                    "swarmnet's secret of that name is used, although the file differs: see swarmnet secret update"));
+            }
+        return findings;
+    }
+}

@@ -1,0 +1,207 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Logs;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>API calls to a manager of Docker's Swarm mode. Specs are edited as JSON, so that no field is lost.
+/// </summary>
+internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : IDisposable
+{
+    public const string ReaderLabel = "com.swarmnet.import.reader";
+
+    private const int MaxUpdateAttempts = 10;
+    private const uint DefaultDataPort = 4789;
+
+    private readonly ApiClient _api = new(address, clock);
+
+    /// <summary>TCP to another host, without TLS.</summary>
+    public bool IsUnencrypted => address is { IsTcp: true, Transport: null }
+        && !new Uri($"http://{address.Authority}").IsLoopback;
+
+    public Task<OldSwarm> ReadAsync(CancellationToken ct) => CallAsync(async () =>
+    {
+        var info = (await _api.GetDocumentAsync("/info", () => WireJson.Default.InfoDto, ct)).Json["Swarm"];
+        if (info?["Cluster"] is not { } cluster || (bool?)info["ControlAvailable"] != true)
+            throw new CliException(ExitCode.Unreachable, "the engine is not a manager in Swarm mode");
+        var listed = await _api.GetDocumentAsync("/services", () => WireJson.Default.IReadOnlyListServiceDto, ct);
+        var services = listed.Read()
+            .Zip(listed.Json.AsArray(), (dto, json) => new OldService(dto, json!["Spec"]!.AsObject()))
+            .Where(service => service.Spec.TaskTemplate?.ContainerSpec is not null)
+            .ToLookup(service => service.Spec.Labels?.ContainsKey(ReaderLabel) == true);
+        var networks = (await _api.ListNetworksAsync(null, ct)).ToList();
+        // The list omits the swarm's own records of "host" and "bridge".
+        foreach (var id in services[false].SelectMany(one => one.Networks).Select(one => one.Target ?? "").Distinct())
+            if (!networks.Exists(one => one.Id == id || one.Name == id) && await FindNetworkAsync(id, ct) is { } found)
+                networks.Add(found);
+        var plugins = await _api.ListServicesAsync(FilterSyntax.ToJson([new("runtime", "plugin")]), false, ct);
+        var settings = cluster["Spec"]?.Deserialize(WireJson.Default.SwarmSpecDto);
+        return new OldSwarm
+        {
+            NodeId = (string?)info["NodeID"] ?? "",
+            DataPort = (uint?)cluster["DataPathPort"] is > 0 and var port ? port : DefaultDataPort,
+            LogDriver = settings?.TaskDefaults?.LogDriver,
+            TaskHistoryLimit = settings?.Orchestration?.TaskHistoryRetentionLimit,
+            Services = [.. services[false]],
+            SecretReaders = [.. services[true].Select(service => service.Name)],
+            PluginServices =
+            [
+                .. plugins.Where(one => one.Spec.TaskTemplate?.ContainerSpec is null).Select(one => one.Spec.Name!),
+            ],
+            Networks = networks,
+            Nodes = await _api.ListNodesAsync(null, ct),
+            Tasks = await _api.ListTasksAsync([], ct),
+            Attachments = await _api.ListTasksAsync([new("runtime", "attachment")], ct),
+            Secrets = await _api.ListFilesAsync(TaskFileClient.Secret, null, ct),
+            Configs = await _api.ListFilesAsync(TaskFileClient.Config, null, ct),
+        };
+    });
+
+    /// <summary>Only the nodes and tasks.</summary>
+    public Task<OldSwarm> ReadTasksAsync(CancellationToken ct) => CallAsync(async () => new OldSwarm
+    {
+        Nodes = await _api.ListNodesAsync(null, ct), Tasks = await _api.ListTasksAsync([], ct),
+    });
+
+    public async Task<JsonObject> ReadSpecAsync(string id, CancellationToken ct) =>
+        (await GetAsync("services", id, ct))["Spec"]!.AsObject();
+
+    /// <summary>Keeps the stored registry credentials. Swarm itself changes versions too, so conflicts are retried.
+    /// </summary>
+    public Task ChangeServiceAsync(string id, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
+        ChangeAsync("services", id, change, ct);
+
+    /// <summary>Pauses these nodes, and then resumes the others that were paused here. The label tells them apart.
+    /// </summary>
+    public async Task PauseOnlyAsync(IReadOnlyCollection<string> ids, CancellationToken ct)
+    {
+        var nodes = await CallAsync(() => _api.ListNodesAsync(null, ct));
+        foreach (var node in nodes.Where(node => ids.Contains(node.Id) && node.Spec.Availability == "active"))
+            await ChangeAsync("nodes", node.Id, spec =>
+            {
+                spec["Availability"] = "pause";
+                (spec["Labels"] ??= new JsonObject())[ObjectPlan.PausedLabel] = "true";
+                return spec;
+            }, ct);
+        foreach (var node in nodes)
+            if (!ids.Contains(node.Id) && node.Spec.Labels?.ContainsKey(ObjectPlan.PausedLabel) == true)
+                await ChangeAsync("nodes", node.Id, spec =>
+                {
+                    if ((string?)spec["Availability"] == "pause")
+                        spec["Availability"] = "active";
+                    spec["Labels"]?.AsObject().Remove(ObjectPlan.PausedLabel);
+                    return spec;
+                }, ct);
+    }
+
+    public Task<string> CreateReaderAsync(ServiceSpecDto spec, CancellationToken ct) =>
+        CallAsync(async () => (await _api.CreateServiceAsync(spec, null, ct)).Id);
+
+    /// <summary>The only thing that an import removes from the old swarm.</summary>
+    public Task RemoveReadersAsync(CancellationToken ct) => CallAsync(async () =>
+    {
+        var filter = FilterSyntax.ToJson([new("label", ReaderLabel)]);
+        foreach (var reader in await _api.ListServicesAsync(filter, withStatus: false, ct))
+            if (reader.Spec.Labels?.ContainsKey(ReaderLabel) == true)
+                await _api.RemoveServiceAsync(reader.Id, ct);
+        return true;
+    });
+
+    /// <summary>The output of an exec goes only to its client, never to the container's log.</summary>
+    /// <returns>null if the file cannot be read</returns>
+    public Task<byte[]?> ReadFileAsync(string container, string path, CancellationToken ct) => CallAsync(async () =>
+    {
+        var request = new JsonObject { ["AttachStdout"] = true, ["Cmd"] = new JsonArray("cat", path) };
+        // The response has the same field as that for a new secret.
+        var exec = await _api.PostAsync(
+            ApiQuery.Path("containers", container, "/exec"), Body(request), WireJson.Default.TaskFileCreateResponseDto,
+            ct);
+        using MemoryStream frames = new(), content = new();
+        await _api.DownloadAsync(ApiQuery.Path("exec", exec.Id, "/start"), Body(new JsonObject()), frames, ct);
+        frames.Position = 0;
+        await foreach (var frame in LogFrameReader.ReadAsync(frames, ct))
+            if (frame.Stream == ReceivedStream.Out)
+                content.Write(frame.Text.Span);
+        var ended = await _api.GetDocumentAsync(
+            ApiQuery.Path("exec", exec.Id, "/json"), () => WireJson.Default.String, ct);
+        return (int?)ended.Json["ExitCode"] == 0 && content.Length > 0 ? content.ToArray() : null;
+    });
+
+    public void Dispose()
+    {
+        _api.Dispose();
+        address.Transport?.Dispose();
+    }
+
+    private static ApiBody Body(JsonObject json) => new(Encoding.UTF8.GetBytes(json.ToJsonString()));
+
+    private async Task<JsonNode> GetAsync(string collection, string id, CancellationToken ct) => (await CallAsync(
+        () => _api.GetDocumentAsync(ApiQuery.Path(collection, id), () => WireJson.Default.String, ct))).Json;
+
+    private async Task ChangeAsync(
+        string collection, string id, Func<JsonObject, JsonObject> change, CancellationToken ct)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var current = await GetAsync(collection, id, ct);
+            var path = ApiQuery.With(
+                ApiQuery.Path(collection, id, "/update"), ApiQuery.Version((ulong?)current["Version"]?["Index"] ?? 0));
+            var body = Body(change(current["Spec"]!.AsObject()));
+            try
+            {
+                await _api.PostAsync(path, body, ct);
+                return;
+            }
+            catch (CliException e) when (e.Code != ErrorCodes.VersionConflict || attempt == MaxUpdateAttempts)
+            {
+                throw OfOldSwarm(e, isTransient: false); // the update may have been applied
+            }
+            catch (CliException)
+            {
+                // Read again.
+            }
+        }
+    }
+
+    private async Task<NetworkDto?> FindNetworkAsync(string id, CancellationToken ct)
+    {
+        try
+        {
+            return await _api.GetClusterNetworkAsync(id, ct);
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            return null;
+        }
+    }
+
+    private async Task<T> CallAsync<T>(Func<Task<T>> call)
+    {
+        try
+        {
+            return await call();
+        }
+        catch (CliException e)
+        {
+            throw OfOldSwarm(e, e.IsTransient);
+        }
+    }
+
+    /// <summary>The transport's own messages and hints are about a swarmnet daemon.</summary>
+    private CliException OfOldSwarm(CliException error, bool isTransient) => error is { Status: null, Where: not null }
+        ? new(error.ExitCode, "the request to the old swarm's Docker engine failed", error.Where,
+            $"Check --from and its certificates, as with: docker -H {address} info") { IsTransient = isTransient }
+        : new(error.ExitCode, $"old swarm: {error.Message}", $"at {address}", error.Status is null ? error.Fix : null)
+        {
+            IsTransient = isTransient,
+        };
+}

@@ -1,0 +1,76 @@
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>Both clusters, and which of their nodes are the same host.</summary>
+internal sealed class ImportScene(OldSwarm old, NewCluster cluster)
+{
+    private readonly Dictionary<string, NodeDto> _matches = Match(old, cluster);
+
+    public OldSwarm Old => old;
+
+    public NewCluster New => cluster;
+
+    /// <summary>Names or ids of nodes that the user declares to be powered off.</summary>
+    public IReadOnlySet<string> AssumedDown { get; init; } = ImmutableHashSet<string>.Empty;
+
+    /// <summary>By volume name, the node whose copy the user chose.</summary>
+    public IReadOnlyDictionary<string, string> VolumeChoices { get; init; } =
+        ImmutableDictionary<string, string>.Empty;
+
+    public bool SharesHosts => _matches.Count > 0;
+
+    public IEnumerable<string> Units =>
+        old.Services.Select(service => service.Unit).Distinct().Order(StringComparer.Ordinal);
+
+    public static string Join(IEnumerable<string> names) =>
+        string.Join(", ", names.Distinct().Order(StringComparer.Ordinal));
+
+    public NodeDto? NewNode(string? oldId) => _matches.GetValueOrDefault(oldId ?? "");
+
+    /// <summary>The host name in swarmnet; null if the host is not a swarmnet node.</summary>
+    public string? HostOf(string? oldId) => NewNode(oldId)?.Description.Hostname;
+
+    /// <summary>A host that has joined the old swarm again also has a node that is down.</summary>
+    public NodeDto? OldNode(string host) =>
+        old.Nodes.Where(node => HostOf(node.Id) == host).MinBy(node => node.Status.State == "down");
+
+    public bool IsReached(string? oldId) => HostOf(oldId) is { } host && cluster.Engines.Reached.Contains(host);
+
+    public IReadOnlyList<OldService> ServicesOf(IEnumerable<string> units) =>
+        [.. old.Services.Where(one => units.Contains(one.Unit)).OrderBy(one => one.Name, StringComparer.Ordinal)];
+
+    public bool IsMoved(string unit) => ServicesOf([unit]).Where(one => !old.IsJob(one)).ToList() is var services
+        && services.TrueForAll(one => one.Record?.Phase == CutoverPhase.Moved)
+        && services.Exists(one => cluster.Service(one.Name) is not null);
+
+    /// <exception cref="CliException">the old swarm has no such stack or service</exception>
+    public void RequireUnits(IEnumerable<string> names)
+    {
+        foreach (var name in names.Except(Units))
+            throw new CliException(
+                ExitCode.NotFound, $"the old swarm has no stack, and no service outside a stack, named {name}", null,
+                old.Services.FirstOrDefault(service => service.Name == name) is { } member
+                    ? $"That service moves with its stack: {member.Unit}"
+                    : Suggestions.DidYouMean(name, Units));
+    }
+
+    public IEnumerable<ImportFinding> OtherClusters(IEnumerable<OldService> services) =>
+        from service in services
+        where service.Record is { } record && record.Cluster != cluster.Swarm.Id
+        select ImportFinding.Blocker(
+            $"service {service.Name}", $"it was cut over to another swarmnet cluster, {service.Record!.Cluster}");
+
+    /// <summary>A container of the old node proves the match. Otherwise the host name decides.</summary>
+    private static Dictionary<string, NodeDto> Match(OldSwarm old, NewCluster cluster)
+    {
+        var byName = cluster.Nodes.ToLookup(node => node.Description.Hostname ?? "", StringComparer.OrdinalIgnoreCase);
+        var matches = new Dictionary<string, NodeDto>(StringComparer.Ordinal);
+        foreach (var node in old.Nodes)
+        {
+            var named = byName[cluster.Engines.Containers.FirstOrDefault(one => one.NodeId == node.Id)?.Host
+                ?? node.Description.Hostname ?? ""].ToList();
+            if ((named.Count > 1 ? named.FindAll(one => one.Status.State != "down") : named) is [var match])
+                matches[node.Id] = match;
+        }
+        return matches;
+    }
+}

@@ -1,0 +1,49 @@
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>A reason to believe that a task may still write.</summary>
+/// <param name="IsStuck">its node is lost, so waiting does not help</param>
+internal sealed record Leftover(string Text, bool IsStuck);
+
+/// <summary>Decides whether the tasks of stopped services have ended, in either system.</summary>
+/// <param name="nodes">of the system that owns the tasks</param>
+/// <param name="hostOf">the swarmnet host name for the id of one of these nodes</param>
+internal sealed class Leftovers(
+    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf, Func<string, bool> isOff)
+{
+    /// <param name="dataHosts">swarmnet host names whose engines must confirm that no container is left</param>
+    public IEnumerable<Leftover> Of(
+        IEnumerable<TaskDto> tasks, Func<HostContainer, bool> isOurs, IEnumerable<string> dataHosts)
+    {
+        foreach (var container in engines.Containers.Where(isOurs))
+            yield return IsLost(container.NodeId)
+                ? new($"container {container.Name} runs on {container.Host}, which its managers cannot reach: stop it "
+                    + "there with docker stop", IsStuck: true)
+                : new($"container {container.Name} is still running on {container.Host}", IsStuck: false);
+        foreach (var host in dataHosts.Distinct().Where(host => !engines.Reached.Contains(host) && !isOff(host)))
+            yield return Unconfirmed(host);
+        foreach (var task in tasks.Where(task => !CutoverRecord.IsHeld(task)
+            && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected")))
+            if (task.NodeId is not { Length: > 0 } node)
+            {
+                if (task.DesiredState is not ("shutdown" or "remove"))
+                    yield return new($"task {task.Id} may still be scheduled", IsStuck: false);
+            }
+            else if (!IsLost(node))
+                yield return new($"task {task.Id} on {NameOf(node)} has not ended", IsStuck: false);
+            else if (!isOff(node) && !isOff(NameOf(node)) && !IsGone(task, node))
+                yield return Unconfirmed(NameOf(node));
+    }
+
+    private static Leftover Unconfirmed(string node) => new(
+        $"node {node} is unreachable and may still run a task: bring it back, or power it off and add "
+            + $"--assume-down {node}", IsStuck: true);
+
+    /// <summary>The engine's list counts only for a task that had started: an earlier one may start later.</summary>
+    private bool IsGone(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
+        && hostOf(node) is { } host && engines.Reached.Contains(host);
+
+    private bool IsLost(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };
+
+    private string NameOf(string id) =>
+        nodes.FirstOrDefault(node => node.Id == id) is { } node ? NameSearch.NameOf(node) : id;
+}

@@ -1,0 +1,61 @@
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>What the swarmnet cluster and the engines of its nodes report.</summary>
+internal sealed record NewCluster
+{
+    public SwarmDto Swarm { get; init; } = new();
+
+    public IReadOnlyList<NodeDto> Nodes { get; init; } = [];
+
+    public IReadOnlyList<ServiceDto> Services { get; init; } = [];
+
+    public IReadOnlyList<TaskDto> Tasks { get; init; } = [];
+
+    public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
+
+    public IReadOnlyList<TaskFileDto> Secrets { get; init; } = [];
+
+    public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
+
+    public IReadOnlyList<ClusterVolumeDto> Volumes { get; init; } = [];
+
+    public HostContainers Engines { get; init; } = new(ImmutableHashSet<string>.Empty, []);
+
+    public IReadOnlyList<DockerVolumeCopy> EngineVolumes { get; init; } = [];
+
+    /// <summary>For each image without a digest, the hosts that have it.</summary>
+    public IReadOnlyDictionary<string, IReadOnlyList<string>> Images { get; init; } =
+        ImmutableDictionary<string, IReadOnlyList<string>>.Empty;
+
+    public ServiceDto? Service(string name) => Services.FirstOrDefault(
+        service => string.Equals(service.Spec.Name, name, StringComparison.OrdinalIgnoreCase));
+
+    public IReadOnlyList<VolumeCopyDto> CopiesOf(string volume) =>
+        Volumes.FirstOrDefault(one => one.Name == volume)?.Copies ?? [];
+
+    public IEnumerable<string> HostsWith(string volume) =>
+        EngineVolumes.Where(one => one.Name == volume).Select(one => one.Host);
+
+    public static bool IsActive(VolumeCopyDto copy) =>
+        copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused or VolumeCopyDto.Missing;
+}
+
+/// <summary>The live containers of both systems.</summary>
+/// <param name="Reached">host names of the swarmnet nodes whose engine responded</param>
+internal sealed record HostContainers(IReadOnlySet<string> Reached, IReadOnlyList<HostContainer> Containers);
+
+internal sealed record HostContainer(string Host, string Id, string Name)
+{
+    /// <summary>In the system that owns it, as is <see cref="NodeId"/>; empty for a standalone container.</summary>
+    public string ServiceId { get; init; } = "";
+
+    public string NodeId { get; init; } = "";
+
+    public string ServiceName { get; init; } = "";
+
+    public bool IsOfSwarmnet { get; init; }
+
+    public IReadOnlyList<MountDto> Volumes { get; init; } = [];
+}
+
+internal sealed record DockerVolumeCopy(string Host, string Name, DriverDto Driver);

@@ -1,0 +1,181 @@
+using System.Net;
+using Orchestrator.Client.Commands.Stacks;
+
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+internal sealed record NodeLabelStep(NodeDto Node, IReadOnlyDictionary<string, string> Added);
+
+/// <summary>The node labels, networks, configs and secrets that swarmnet lacks. Creating them stops nothing.</summary>
+internal sealed class ObjectPlan
+{
+    /// <summary>On a Swarm node that a rollback has paused.</summary>
+    public const string PausedLabel = "com.swarmnet.import.paused";
+
+    /// <summary>Swarm's allocator adds it.</summary>
+    private const string NetworkIdOption = "com.docker.network.driver.overlay.vxlanid_list";
+
+    private readonly ImportScene _scene;
+    private readonly HashSet<string> _usedSecrets;
+
+    /// <param name="units">null for everything, including objects that no service uses</param>
+    public ObjectPlan(ImportScene scene, IReadOnlyList<string>? units)
+    {
+        _scene = scene;
+        var old = scene.Old;
+        var services = scene.ServicesOf((units ?? scene.Units).Where(unit => !scene.IsMoved(unit)).ToList());
+        var networks = services.SelectMany(one => one.Networks).Select(one => old.Network(one.Target)?.Name).ToList();
+        var configs = services.SelectMany(one => one.Spec.ConfigNames()).ToList();
+        var secrets = services.SelectMany(one => one.Spec.SecretNames()).ToList();
+        _usedSecrets = [.. services.Where(one => !old.IsJob(one)).SelectMany(one => one.Spec.SecretNames())];
+
+        foreach (var node in old.Nodes.OrderBy(NameSearch.NameOf, StringComparer.Ordinal))
+            Add(node);
+        foreach (var network in old.Networks.OrderBy(network => network.Name, StringComparer.Ordinal))
+            if (network is { Scope: "swarm", Ingress: false, Name: not ("host" or "bridge" or "none") }
+                && IsWanted(networks.Contains(network.Name), network.Labels))
+                Add(network);
+        foreach (var config in Wanted(old.Configs, configs))
+            AddConfig(config);
+        foreach (var secret in Wanted(old.Secrets, secrets))
+            AddSecret(secret);
+        // Automatic subnets must not take the fixed ones.
+        Networks = [.. Networks.OrderBy(network => network.Ipam is null)];
+
+        bool IsWanted(bool isUsed, IReadOnlyDictionary<string, string>? labels) => isUsed
+            || (StackNames.Of(labels) is { } stack ? units?.Contains(stack) != false && !scene.IsMoved(stack)
+                : units is null);
+
+        IEnumerable<TaskFileDto> Wanted(IEnumerable<TaskFileDto> files, List<string> used) => files
+            .Where(file => IsWanted(used.Contains(file.Spec.Name!), file.Spec.Labels))
+            .OrderBy(file => file.Spec.Name, StringComparer.Ordinal);
+    }
+
+    public List<NodeLabelStep> Labels { get; } = [];
+
+    public List<NetworkCreateDto> Networks { get; } = [];
+
+    public List<TaskFileSpecDto> Configs { get; } = [];
+
+    /// <summary>Without their data.</summary>
+    public List<TaskFileDto> Secrets { get; } = [];
+
+    public List<ImportFinding> Findings { get; } = [];
+
+    public bool IsUsed(TaskFileDto secret) => _usedSecrets.Contains(secret.Spec.Name!);
+
+    /// <summary>A task would get the expanded template, or the driver's value for that task.</summary>
+    public static bool NeedsFile(TaskFileDto secret) =>
+        secret.Spec.Templating?.Name is { Length: > 0 } || secret.Spec.Driver?.Name is { Length: > 0 };
+
+    private void Add(NodeDto node)
+    {
+        var subject = $"node {NameSearch.NameOf(node)}";
+        var labels = (node.Spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
+        var isPausedByUs = labels.Remove(PausedLabel);
+        if (_scene.NewNode(node.Id) is not { } same)
+        {
+            Findings.Add(new(subject, "it is not a swarmnet node" + (labels.Count == 0 ? ""
+                : $", so its labels are not copied: {ShownWords.Labels(labels)}")));
+            return;
+        }
+        if (_scene.OldNode(same.Description.Hostname!) != node)
+            return; // an earlier membership of the same host
+        if (node.Spec.Availability != same.Spec.Availability && !isPausedByUs)
+            Findings.Add(new(subject, $"its availability is {node.Spec.Availability} in Swarm, and stays "
+                + $"{same.Spec.Availability} in swarmnet"));
+        if (node.Spec.Role != same.Spec.Role)
+            Findings.Add(new(subject, $"it is a {node.Spec.Role} in Swarm, and stays a {same.Spec.Role} in swarmnet"));
+        foreach (var (name, value) in same.Spec.Labels ?? ImmutableDictionary<string, string>.Empty)
+            if (labels.Remove(name, out var wanted) && wanted != value)
+                Existing(subject, $"its label {name} is {wanted} in Swarm, and stays {value} in swarmnet");
+        if (labels.Count > 0)
+            Labels.Add(new(same, labels));
+    }
+
+    private void Add(NetworkDto network)
+    {
+        var subject = $"network {network.Name}";
+        if (_scene.New.Networks.FirstOrDefault(one => one.Name == network.Name && one.Scope == "swarm") is { } same)
+        {
+            if ((same.Driver, same.Internal, StackNames.Of(same.Labels))
+                != (network.Driver, network.Internal, StackNames.Of(network.Labels)))
+                Existing(subject, "swarmnet's network of that name is used, although its driver, internal flag or "
+                    + "stack differs");
+            return;
+        }
+        var isOverlay = network.Driver == "overlay";
+        if (!isOverlay)
+            Findings.Add(ImportFinding.Warning(ImportRisks.Setting, subject, $"each engine gets a second "
+                + $"{network.Driver} network, which it refuses while Swarm's has the same subnet or parent there"));
+        else if (network.Ipam.Driver is not (null or "" or "default"))
+            Findings.Add(ImportFinding.Blocker(subject, $"swarmnet has no IPAM driver {network.Ipam.Driver}: create a "
+                + "network of that name in swarmnet first"));
+        Networks.Add(new NetworkCreateDto
+        {
+            Name = network.Name, Driver = network.Driver, Scope = "swarm", Internal = network.Internal,
+            Attachable = network.Attachable, Labels = network.Labels,
+            EnableIpv6 = isOverlay && network.EnableIpv6 ? true : null,
+            Ipam = isOverlay ? Addresses(subject, network) : null,
+            ConfigFrom = network.ConfigFrom.Network is { Length: > 0 } ? network.ConfigFrom : null,
+            Options = network.Options?.Where(option => option.Key != NetworkIdOption).ToDictionary(),
+        });
+    }
+
+    /// <summary>Only the copy of a network in a task tells a subnet that the user chose from an automatic one.
+    /// </summary>
+    private IpamDto? Addresses(string subject, NetworkDto network)
+    {
+        var pools = network.Ipam.Config ?? [];
+        var stored = _scene.Old.Tasks.Concat(_scene.Old.Attachments).SelectMany(task => task.NetworksAttachments ?? [])
+            .FirstOrDefault(one => one.Network.Id == network.Id)?.Network;
+        if (stored?.Spec.IpamOptions?.Configs?.Any(pool => pool.Subnet is { Length: > 0 }) != true)
+        {
+            if (pools.Count > 0)
+                Findings.Add(new(subject, $"it gets an automatic subnet instead of {pools[0].Subnet}" + (stored is null
+                    ? "; no task shows whether you chose that one, so create the network yourself if you did" : "")));
+            return null;
+        }
+        foreach (var other in _scene.New.Networks.Where(other => other.Scope == "swarm"))
+            if (pools.FirstOrDefault(pool => (other.Ipam.Config ?? []).Any(own => Overlap(own, pool))) is { } taken)
+                Findings.Add(ImportFinding.Blocker(subject, $"its subnet {taken.Subnet} overlaps swarmnet's network "
+                    + $"{other.Name}: create {network.Name} in swarmnet with another subnet first"));
+        return new IpamDto { Driver = "default", Config = pools };
+
+        static bool Overlap(IpamPoolDto first, IpamPoolDto second) =>
+            IPNetwork.TryParse(first.Subnet, out var one) && IPNetwork.TryParse(second.Subnet, out var two)
+            && (one.Contains(two.BaseAddress) || two.Contains(one.BaseAddress));
+    }
+
+    private void AddConfig(TaskFileDto config)
+    {
+        if (Find(_scene.New.Configs, config) is not { } same)
+            Configs.Add(config.Spec);
+        else if (!(same.Spec.Data ?? default).Span.SequenceEqual((config.Spec.Data ?? default).Span))
+            Existing($"config {config.Spec.Name}", "swarmnet's config of that name is used, although its content "
+                + "differs");
+    }
+
+    private void AddSecret(TaskFileDto secret)
+    {
+        var subject = $"secret {secret.Spec.Name}";
+        if (Find(_scene.New.Secrets, secret) is not { } same)
+        {
+            Secrets.Add(secret);
+            if (secret.Spec.Driver?.Name is { Length: > 0 } driver)
+                Findings.Add(ImportFinding.Warning(ImportRisks.Setting, subject,
+                    $"the content of a file replaces the secret driver {driver}"));
+            else if (NeedsFile(secret))
+                Findings.Add(new(subject, "it is a template, which only a file can supply"));
+        }
+        else if (same.CreatedAt < secret.CreatedAt)
+            Existing(subject, "swarmnet's secret of that name is used, although it is older than Swarm's");
+        else
+            Findings.Add(new(subject, "swarmnet's secret of that name is used"));
+    }
+
+    private static TaskFileDto? Find(IEnumerable<TaskFileDto> files, TaskFileDto wanted) =>
+        files.FirstOrDefault(file => file.Spec.Name == wanted.Spec.Name);
+
+    private void Existing(string subject, string text) =>
+        Findings.Add(ImportFinding.Warning(ImportRisks.Existing, subject, text));
+}

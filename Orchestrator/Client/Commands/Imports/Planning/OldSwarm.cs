@@ -1,0 +1,108 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
+
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>What a manager of Docker's Swarm mode reports.</summary>
+internal sealed record OldSwarm
+{
+    /// <summary>The manager that reported it.</summary>
+    public string NodeId { get; init; } = "";
+
+    public uint DataPort { get; init; }
+
+    /// <summary>The default of all services.</summary>
+    public DriverDto? LogDriver { get; init; }
+
+    /// <summary>The tasks that Swarm keeps for each slot, including the current one; negative for all.</summary>
+    public long? TaskHistoryLimit { get; init; }
+
+    public IReadOnlyList<NodeDto> Nodes { get; init; } = [];
+
+    public IReadOnlyList<OldService> Services { get; init; } = [];
+
+    public IReadOnlyList<TaskDto> Tasks { get; init; } = [];
+
+    /// <summary>One for each standalone container on a swarm network.</summary>
+    public IReadOnlyList<TaskDto> Attachments { get; init; } = [];
+
+    public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
+
+    public IReadOnlyList<TaskFileDto> Secrets { get; init; } = [];
+
+    public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
+
+    public IReadOnlyList<string> PluginServices { get; init; } = [];
+
+    /// <summary>Names of the services that read secrets for an earlier command.</summary>
+    public IReadOnlyList<string> SecretReaders { get; init; } = [];
+
+    public NodeDto? Node(string? id) => Nodes.FirstOrDefault(node => node.Id == id);
+
+    public string NodeName(string id) => Node(id) is { } node ? NameSearch.NameOf(node) : id;
+
+    public NetworkDto? Network(string? target) =>
+        Networks.FirstOrDefault(one => one.Id == target) ?? Networks.FirstOrDefault(one => one.Name == target);
+
+    public IEnumerable<TaskDto> TasksOf(OldService service) => Tasks.Where(task => task.ServiceId == service.Id);
+
+    /// <summary>The newest task of each slot, or of each node, that has a live container.</summary>
+    public IReadOnlyList<TaskDto> RunningOf(OldService service) =>
+    [
+        .. Newest(service, task => task is { DesiredState: "running", Status.State: "starting" or "running" }),
+    ];
+
+    /// <summary>A job, or a one-time service that has succeeded. Any update would run it again.</summary>
+    public bool IsJob(OldService service) => service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
+        || (service is { Record: null, Replicas: not 0, Spec.TaskTemplate.RestartPolicy.Condition: not (null or "any") }
+            && Newest(service, _ => true).ToList() is [_, ..] last
+            && last.TrueForAll(task => task.Status.State == "complete"));
+
+    public IEnumerable<TaskDto> Newest(OldService service, Func<TaskDto, bool> matches) => TasksOf(service)
+        .Where(matches).OrderBy(task => task.Slot).ThenByDescending(task => task.CreatedAt)
+        .DistinctBy(task => (task.Slot, task.Slot == 0 ? task.NodeId : null));
+}
+
+/// <summary>A service of the old swarm.</summary>
+internal sealed class OldService
+{
+    /// <param name="json">as the engine reports it, because the contracts omit fields that swarmnet lacks</param>
+    public OldService(ServiceDto current, JsonObject json)
+    {
+        Current = current;
+        Record = CutoverRecord.Of(json);
+        Original = Record?.Restore(json) ?? json;
+        Spec = ServiceClient.SpecFrom(Original);
+    }
+
+    public ServiceDto Current { get; }
+
+    public CutoverRecord? Record { get; }
+
+    /// <summary>The spec without the changes of a cutover.</summary>
+    public JsonObject Original { get; }
+
+    /// <inheritdoc cref="Original"/>
+    public ServiceSpecDto Spec { get; }
+
+    public string Id => Current.Id;
+
+    public string Name => Spec.Name ?? Id;
+
+    /// <summary>The name of its stack, or its own outside a stack.</summary>
+    public string Unit => StackNames.Of(Spec.Labels) ?? Name;
+
+    public bool IsGlobal => Spec.Mode?.Global is not null;
+
+    /// <summary>Null unless the mode is replicated.</summary>
+    public int? Replicas => Spec.Mode?.Replicated is { } mode ? (int)Math.Min(mode.Replicas ?? 1, int.MaxValue) : null;
+
+    /// <summary>A service without replicas still has the data of its first slot.</summary>
+    public IEnumerable<int> Slots => IsGlobal ? [0] : Enumerable.Range(1, Math.Max(1, Replicas ?? 1));
+
+    public bool IsHandedOver => Record is { IsHandedOver: true };
+
+    public IReadOnlyList<NetworkAttachmentDto> Networks =>
+        Spec.TaskTemplate?.Networks is [_, ..] networks ? networks : Spec.Networks ?? [];
+}

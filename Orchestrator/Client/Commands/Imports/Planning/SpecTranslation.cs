@@ -1,0 +1,166 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>Turns the spec of a Swarm service into swarmnet's, and reports each difference.</summary>
+internal sealed class SpecTranslation(ImportScene scene, OldService service, List<ImportFinding> findings)
+{
+    private const int AnonymousNameLength = 64;
+
+    private string Subject => $"service {service.Name}";
+
+    public static string OnHosts(IReadOnlyList<string> hosts) =>
+        hosts is [var host] ? $"node.hostname=={host}" : $"node.hostname in ({string.Join(", ", hosts)})";
+
+    /// <returns>with the names of networks, secrets and configs, and still with Swarm's ids of the last two</returns>
+    public ServiceSpecDto Translate(DataPlanner data)
+    {
+        var spec = ServiceClient.SpecFrom(service.Original);
+        var task = spec.TaskTemplate!;
+        foreach (var field in Dropped(service.Original, ServiceClient.ToJson(spec), ""))
+            Warn(ImportRisks.Setting, $"swarmnet has no setting {field}");
+        var labels = (spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
+        spec.Labels = labels;
+        spec.Networks = null;
+        task.Networks = [.. service.Networks.Select(Attachment)];
+        task.Placement ??= new();
+        task.Placement.Constraints = [.. Constraints(task.Placement.Constraints ?? [], data)];
+        if (task.LogDriver is null && scene.Old.LogDriver is { Name.Length: > 0 } driver)
+        {
+            task.LogDriver = driver;
+            Note($"it gets the swarm's default log driver, {driver.Name}, as its own setting");
+        }
+        if (spec.EndpointSpec?.Ports is { } ports)
+            spec.EndpointSpec.Ports = [.. ports.Select(Port)];
+        if (task.ContainerSpec?.Image is { } image && !ImageName.IsFixed(image))
+        {
+            labels.TryAdd(ServiceOptions.Pull.Label, "missing");
+            Note($"image {image} has no digest, so nodes keep the version that they have" + Availability(image));
+        }
+        if (ServiceOptions.VolumeFailover.Read(scene.New.Swarm.Spec.Labels) && data.HostsOf(service).Count > 0
+            && labels.TryAdd(ServiceOptions.VolumeFailover.Label, "false"))
+            Note("it waits for its volumes, although the cluster's default is to fail over without them");
+        Mounts(spec);
+        return spec;
+    }
+
+    /// <summary>The fields with a value that the contracts do not have.</summary>
+    private static IEnumerable<string> Dropped(JsonNode? original, JsonNode? kept, string path) => original switch
+    {
+        JsonObject { Count: > 0 } fields => fields.SelectMany(field => Dropped(
+            field.Value, (kept as JsonObject)?[field.Key], path.Length == 0 ? field.Key : $"{path}.{field.Key}")),
+        JsonArray items => items.SelectMany(
+            (item, at) => Dropped(item, (kept as JsonArray)?.ElementAtOrDefault(at), path)).Distinct(),
+        JsonObject when kept is null && path.EndsWith(".Runtime", StringComparison.Ordinal) => [path],
+        JsonValue value when kept is null && value.GetValueKind() != JsonValueKind.False
+            && value.ToString() is not ("" or "0") => [path],
+        _ => [],
+    };
+
+    private NetworkAttachmentDto Attachment(NetworkAttachmentDto attachment)
+    {
+        if (scene.Old.Network(attachment.Target) is { } network)
+            return attachment with { Target = network.Name };
+        findings.Add(ImportFinding.Blocker(Subject, $"its network {attachment.Target} no longer exists"));
+        return attachment;
+    }
+
+    private IEnumerable<string> Constraints(IReadOnlyList<string> texts, DataPlanner data)
+    {
+        foreach (var text in texts)
+        {
+            var constraint = SwarmConstraint.Parse(text);
+            if (constraint?.Is("node.id") == true)
+            {
+                if (NodeId(text, constraint) is { } translated)
+                    yield return translated;
+                continue;
+            }
+            var differing = scene.Old.Nodes.Where(node => constraint is not null && scene.NewNode(node.Id) is { } same
+                && (constraint.Is("node.role") || constraint.Is("node.hostname"))
+                && constraint.Allows(node) != constraint.Allows(same)).Select(NameSearch.NameOf).ToList();
+            if (differing.Count > 0)
+                Warn(ImportRisks.Placement, $"the constraint {text} selects other nodes in swarmnet, where it has the "
+                    + $"opposite result on {ImportScene.Join(differing)}");
+            yield return text;
+        }
+        if (!data.NeedsConstraint(service))
+            yield break;
+        var pin = OnHosts(data.HostsOf(service));
+        Note($"it gets the constraint {pin}, because it has data there that swarmnet cannot bind");
+        yield return pin;
+    }
+
+    private string? NodeId(string text, SwarmConstraint constraint)
+    {
+        if (scene.HostOf(constraint.Value.ToLowerInvariant()) is { } host)
+        {
+            var translated = $"node.hostname{(constraint.IsEqual ? "==" : "!=")}{host}";
+            Note($"the constraint {text} becomes {translated}; change it in your Compose file too");
+            return translated;
+        }
+        if (constraint.IsEqual)
+            findings.Add(ImportFinding.Blocker(Subject, $"the constraint {text} names a host that is not in swarmnet"));
+        else
+            Note($"the constraint {text} is omitted, because that host is not in swarmnet");
+        return null;
+    }
+
+    private PortConfigDto Port(PortConfigDto port)
+    {
+        if (port.PublishedPort != 0 || port.PublishMode == "host")
+            return port;
+        var chosen = service.Current.Endpoint.Ports?.FirstOrDefault(one => one.TargetPort == port.TargetPort
+            && one.Protocol == (port.Protocol ?? "tcp") && one.PublishMode != "host"
+            && service.Spec.EndpointSpec!.Ports!.All(
+                other => (other.PublishedPort, other.Protocol) != (one.PublishedPort, one.Protocol)));
+        if (chosen is null)
+            return port;
+        Note($"it keeps port {chosen.PublishedPort}, which Swarm chose for target port {port.TargetPort}");
+        return port with { PublishedPort = chosen.PublishedPort };
+    }
+
+    private string Availability(string image) => scene.New.Images.GetValueOrDefault(image) switch
+    {
+        null or [] => "; no swarmnet node has it, so it must be in a registry",
+        var hosts when scene.New.Engines.Reached.Except(hosts).Any() =>
+            $"; it is only on {ImportScene.Join(hosts)}: if it was built there, run swarmnet image push {image}",
+        _ => "",
+    };
+
+    private void Mounts(ServiceSpecDto spec)
+    {
+        var mounts = spec.Mounts().ToList();
+        var ofImage = scene.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
+            .SelectMany(container => container.Volumes)
+            .Where(mount => mount.Source is { Length: AnonymousNameLength } name && name.All(char.IsAsciiHexDigitLower)
+                && mounts.TrueForAll(own => own.Source != name));
+        var temporary = TaskStorage.Of(service, scene.New).Where(storage => storage.Kind == StorageKind.Temporary);
+        foreach (var target in temporary.Select(one => one.Mount).Concat(ofImage).Select(one => one.Target).Distinct())
+            if (scene.Old.TaskHistoryLimit is 0 or 1 && service.Record is null)
+                findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "
+                    + "it with the stopped container: run docker swarm update --task-history-limit 5 first"));
+            else
+                Warn(ImportRisks.AnonymousVolume, $"{target} is a volume of one task, so the new tasks start with it "
+                    + "empty; its data stays with the stopped container");
+        var unseen = scene.Old.RunningOf(service).Select(task => task.NodeId!).Where(node => !scene.IsReached(node));
+        if (ImportScene.Join(unseen.Select(scene.Old.NodeName)) is { Length: > 0 } nodes)
+            Warn(ImportRisks.AnonymousVolume, $"swarmnet cannot see its containers on {nodes}: if its image has a "
+                + "VOLUME, the new tasks start with it empty");
+        var binds = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
+            .ToLookup(source => source.EndsWith("/docker.sock", StringComparison.Ordinal));
+        if (binds[true].Any())
+            Note("through the Docker socket it sees swarmnet's services, and no longer Swarm's");
+        if (binds[false].Any())
+            Note($"bind mounts are not copied, and must exist on its nodes: {ImportScene.Join(binds[false])}");
+    }
+
+    private void Note(string text) => findings.Add(new(Subject, text));
+
+    private void Warn(string risk, string text) => findings.Add(ImportFinding.Warning(risk, Subject, text));
+}

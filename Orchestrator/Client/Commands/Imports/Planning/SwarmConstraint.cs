@@ -1,0 +1,32 @@
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>A constraint in Swarm's syntax, which has only <c>==</c> and <c>!=</c>.</summary>
+internal sealed record SwarmConstraint(string Key, bool IsEqual, string Value)
+{
+    private const string NodeLabels = "node.labels.";
+    private const string EngineLabels = "engine.labels.";
+
+    public static SwarmConstraint? Parse(string text) =>
+        text.Split("==", 2, StringSplitOptions.TrimEntries) is [var key, var value] ? new(key, true, value)
+        : text.Split("!=", 2, StringSplitOptions.TrimEntries) is [var name, var other] ? new(name, false, other)
+        : null;
+
+    public bool Is(string key) => Key.Equals(key, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Addresses and platforms count as met.</summary>
+    public bool Allows(NodeDto node)
+    {
+        var actual = Key.ToLowerInvariant() switch
+        {
+            "node.id" => node.Id,
+            "node.hostname" => node.Description.Hostname,
+            "node.role" => node.Spec.Role,
+            var key when key.StartsWith(NodeLabels, StringComparison.Ordinal) =>
+                node.Spec.Labels?.GetValueOrDefault(Key[NodeLabels.Length..]) ?? "",
+            var key when key.StartsWith(EngineLabels, StringComparison.Ordinal) =>
+                node.Description.Engine.Labels?.GetValueOrDefault(Key[EngineLabels.Length..]) ?? "",
+            _ => null,
+        };
+        return actual is null || actual.Equals(Value, StringComparison.OrdinalIgnoreCase) == IsEqual;
+    }
+}

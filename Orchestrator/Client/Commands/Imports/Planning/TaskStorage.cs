@@ -1,0 +1,102 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Commands.Stacks;
+
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+internal enum StorageKind
+{
+    /// <summary>A named volume on one node's disk, which swarmnet can bind to that node.</summary>
+    Local,
+
+    /// <summary>Data on the host that swarmnet does not track: only a constraint keeps the task there.</summary>
+    HostPath,
+
+    /// <summary>A network file system or a volume plugin.</summary>
+    Remote,
+
+    /// <summary>A new volume for each task.</summary>
+    Temporary,
+
+    /// <summary>The name has a template whose value is different in swarmnet, or unknown.</summary>
+    Renamed,
+}
+
+/// <summary>A mount that may hold a task's data.</summary>
+/// <param name="Name">the volume or the host path, expanded as far as it is known</param>
+internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountDto Mount)
+{
+    private static readonly ImmutableArray<string> SystemPaths =
+        ["/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/etc/localtime/", "/etc/timezone/"];
+
+    public bool IsPerSlot => Uses(Mount.Source, ".Task.Slot");
+
+    public bool IsPerHostname => Uses(Mount.Source, ".Node.Hostname");
+
+    public bool IsOnHost => Kind is StorageKind.Local or StorageKind.HostPath;
+
+    public static IEnumerable<TaskStorage> Of(OldService service, NewCluster cluster) =>
+        service.Slots.SelectMany(slot => Of(service, slot, cluster)).Distinct();
+
+    /// <param name="slot">0 for a global service</param>
+    public static IEnumerable<TaskStorage> Of(OldService service, int slot, NewCluster cluster)
+    {
+        foreach (var mount in service.Spec.Mounts())
+        {
+            var name = Expand(mount.Source ?? "", service, slot);
+            var isBind = mount.Type is null or "bind";
+            if (!isBind && mount.Type != "volume")
+                continue;
+            if (Uses(name, ".Task.ID") || Uses(name, ".Task.Name"))
+                yield return new(StorageKind.Temporary, name, mount);
+            else if (Hostname().Replace(name, "").Contains("{{", StringComparison.Ordinal))
+                yield return new(StorageKind.Renamed, name, mount);
+            else if (!isBind)
+                yield return new(KindOf(name, mount, cluster), name, mount);
+            else if (!mount.ReadOnly && !name.EndsWith(".sock", StringComparison.Ordinal)
+                && !SystemPaths.Any(path => $"{name}/".StartsWith(path, StringComparison.Ordinal)))
+                yield return new(StorageKind.HostPath, name, mount);
+        }
+    }
+
+    /// <summary>An existing volume decides, because engines ignore the options of later mounts.</summary>
+    private static StorageKind KindOf(string name, MountDto mount, NewCluster cluster)
+    {
+        var kind = cluster.EngineVolumes.Where(volume => volume.Name == name).Select(volume => volume.Driver)
+            .DefaultIfEmpty(mount.VolumeOptions?.DriverConfig).Min(KindOf);
+        // A node that lacks the volume creates it from the mount, which may describe an empty local one.
+        if (kind == StorageKind.Remote && KindOf(mount.VolumeOptions?.DriverConfig) != StorageKind.Remote
+            && cluster.Nodes.Any(node => !cluster.HostsWith(name).Contains(node.Description.Hostname)))
+            return StorageKind.HostPath;
+        return kind != StorageKind.Local ? kind
+            : name.Length == 0 ? StorageKind.Temporary
+            : Uses(name, ".Node.Hostname") ? StorageKind.HostPath
+            : kind;
+    }
+
+    private static StorageKind KindOf(DriverDto? driver)
+    {
+        string Option(string name) => driver?.Options?.GetValueOrDefault(name) ?? "";
+
+        return driver?.Name is not (null or "" or "local") ? StorageKind.Remote
+            : Option("o").Split(',').Any(option => option.Trim() is "bind" or "rbind") ? StorageKind.HostPath
+            : Option("type") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs" ? StorageKind.Local
+            : StorageKind.Remote;
+    }
+
+    private static bool Uses(string? text, string field) => text is not null
+        && text.Contains("{{", StringComparison.Ordinal) && text.Contains(field, StringComparison.Ordinal);
+
+    private static string Expand(string source, OldService service, int slot) => Action().Replace(source, action =>
+        action.Groups["label"] is { Success: true } label ? service.Spec.Labels?.GetValueOrDefault(label.Value) ?? ""
+        : action.Groups["name"].Success ? service.Name
+        : slot == 0 ? ""
+        : slot.ToString(CultureInfo.InvariantCulture));
+
+    [GeneratedRegex("""\{\{\s*(\.Task\.Slot|(?<name>\.Service\.Name)|index\s+\.Service\.Labels\s+"(?<label>[^"\\]*)")"""
+        + @"\s*\}\}")]
+    private static partial Regex Action();
+
+    [GeneratedRegex(@"\{\{\s*\.Node\.Hostname\s*\}\}")]
+    private static partial Regex Hostname();
+}

@@ -1,0 +1,100 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Commands.Stacks;
+
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>Why two stacks belong in the same system.</summary>
+/// <param name="Risk">null if they must not be separated</param>
+internal sealed record UnitLink(string First, string Second, string? Risk, string Text)
+{
+    /// <returns>null unless the link leads from one of these units to another one</returns>
+    public string? Leaving(IReadOnlyCollection<string> units) =>
+        units.Contains(First) == units.Contains(Second) ? null : units.Contains(First) ? Second : First;
+}
+
+/// <summary>Finds the networks, names and data that stacks share. The overlays of the two systems are not connected.
+/// </summary>
+internal static partial class UnitLinks
+{
+    public static ImmutableArray<UnitLink> Of(ImportScene scene)
+    {
+        var services = scene.Old.Services.Where(service => !scene.Old.IsJob(service))
+            .OrderBy(service => service.Name, StringComparer.Ordinal).ToList();
+        return [.. Networks(scene.Old, services).Concat(Data(scene.New, services)).Distinct()];
+    }
+
+    /// <summary>Partitions the units, so that linked ones are in one group.</summary>
+    public static List<List<string>> Groups(IEnumerable<string> units, ImmutableArray<UnitLink> links)
+    {
+        var (left, groups) = (units.Distinct().ToList(), new List<List<string>>());
+        while (left.Count > 0)
+        {
+            var group = new List<string>();
+            for (var next = left[0]; next is not null;)
+            {
+                group.Add(next);
+                left.Remove(next);
+                next = links.Select(link => link.Leaving(group)).OfType<string>().FirstOrDefault(left.Contains);
+            }
+            groups.Add(group);
+        }
+        return groups;
+    }
+
+    private static IEnumerable<UnitLink> Networks(OldSwarm old, List<OldService> services)
+    {
+        var members =
+            from service in services
+            from attachment in service.Networks
+            let network = old.Network(attachment.Target)
+            where network?.Driver == "overlay"
+            group (Service: service, Names: (attachment.Aliases ?? []).Append(service.Name)) by network.Name;
+        foreach (var network in members)
+        {
+            foreach (var link in Pairs(network.Select(member => member.Service.Unit), ImportRisks.SharedNetwork,
+                $"they share network {network.Key}"))
+                yield return link;
+            foreach (var (caller, _) in network)
+            {
+                var words = WordsOf(caller, old);
+                words.ExceptWith(network.Where(one => one.Service.Unit == caller.Unit).SelectMany(one => one.Names));
+                foreach (var (other, names) in network.Where(member => member.Service.Unit != caller.Unit))
+                    if (names.FirstOrDefault(words.Contains) is { } name)
+                        yield return new(caller.Unit, other.Unit, ImportRisks.Dependency,
+                            $"{caller.Name} refers to {name} on network {network.Key}");
+            }
+        }
+    }
+
+    private static IEnumerable<UnitLink> Data(NewCluster cluster, List<OldService> services) =>
+        from service in services
+        from storage in TaskStorage.Of(service, cluster)
+        where storage.Name.Length > 0 && (storage.IsOnHost || storage.Kind == StorageKind.Remote)
+        group (service.Unit, Storage: storage) by storage.Name into users
+        let first = users.First().Storage
+        where first.Kind == StorageKind.Local || users.Any(user => !user.Storage.Mount.ReadOnly)
+        from link in Pairs(
+            users.Select(user => user.Unit), first.Kind == StorageKind.Local ? null : ImportRisks.SharedData,
+            $"they share {(first.Mount.Type == "volume" ? "volume" : "the directory")} {users.Key}")
+        select link;
+
+    private static IEnumerable<UnitLink> Pairs(IEnumerable<string> units, string? risk, string text) =>
+        from first in units.Distinct()
+        from second in units.Distinct()
+        where string.CompareOrdinal(first, second) < 0
+        select new UnitLink(first, second, risk, text);
+
+    private static HashSet<string> WordsOf(OldService service, OldSwarm old)
+    {
+        var container = service.Spec.TaskTemplate?.ContainerSpec;
+        var configs = old.Configs.Where(config => service.Spec.ConfigNames().Contains(config.Spec.Name))
+            .Select(config => Encoding.UTF8.GetString((config.Spec.Data ?? default).Span));
+        return (container?.Env ?? []).Select(entry => entry.Split('=', 2)[^1])
+            .Concat(container?.Command ?? []).Concat(container?.Args ?? []).Concat(configs)
+            .SelectMany(text => Separator().Split(text)).ToHashSet(StringComparer.OrdinalIgnoreCase);
+    }
+
+    [GeneratedRegex("[^A-Za-z0-9_-]+")]
+    private static partial Regex Separator();
+}

@@ -1,0 +1,132 @@
+using System.CommandLine;
+using System.Globalization;
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Contexts;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>Gets the data of secrets, which Swarm's API never returns. It stays in this process's memory.</summary>
+internal sealed class SecretSources(ImportRun import)
+{
+    private const string FileFlag = "--secret";
+    private const string FolderFlag = "--secrets-dir";
+    private const string ReaderFlag = "--read-secrets";
+
+    /// <summary>After this time the task ends by itself, even if this command was killed.</summary>
+    private const int ReaderSeconds = 300;
+
+    public static IEnumerable<Option> Flags =>
+    [
+        Flag.List(FileFlag, "Take a secret's data from a file, NAME=FILE", "secret"),
+        Flag.Text(FolderFlag, "Take secrets' data from the files in this directory that have their names", "path"),
+        Flag.Text(ReaderFlag, "Read the other secrets through a temporary Swarm task with this image, which must have "
+            + "cat and sleep, and which you trust with them", "image"),
+    ];
+
+    private Invocation Run => import.Run;
+
+    /// <summary>The files for any of the old swarm's secrets, byte for byte.</summary>
+    public Dictionary<string, byte[]> ReadFiles(OldSwarm old)
+    {
+        var names = old.Secrets.Select(secret => secret.Spec.Name!).ToList();
+        var paths = new Dictionary<string, string>(StringComparer.Ordinal);
+        if (Run.Text(FolderFlag) is { } folder)
+            foreach (var name in (Run.Context.ListFolder(Path.GetFullPath(folder, Run.Context.Folder))
+                ?? throw CliException.Usage($"{FolderFlag} {folder}: no such directory")).Intersect(names))
+                paths[name] = Path.Combine(folder, name);
+        foreach (var parts in Run.List(FileFlag).Select(text => text.Split('=', 2)))
+            paths[parts[0]] = parts is not [_, { Length: > 0 } path]
+                ? throw CliException.Usage($"{FileFlag} takes NAME=FILE")
+                : names.Contains(parts[0]) ? path
+                : throw CliException.Usage($"{FileFlag} {parts[0]}: the old swarm has no such secret");
+        return paths.ToDictionary(one => one.Key, one => CredentialFile.Read(
+            Run.Context, one.Value, $"the file for secret {one.Key}",
+            data => data.Length is > 0 and < TaskFileSpecDto.SecretBytes ? data : throw new FormatException(
+                $"a secret has at least 1 byte and less than {TaskFileSpecDto.SecretBytes}")));
+    }
+
+    public bool CanRead(TaskFileDto secret) => Run.Has(ReaderFlag) && !ObjectPlan.NeedsFile(secret);
+
+    public static ImportFinding Missing(TaskFileDto secret) => ImportFinding.Blocker(
+        $"secret {secret.Spec.Name}", $"its data is needed: add {FileFlag} {secret.Spec.Name}=FILE"
+            + (ObjectPlan.NeedsFile(secret) ? "" : $", or {ReaderFlag} IMAGE"));
+
+    /// <summary>The task runs on the manager that this command is connected to, because only that engine can exec.
+    /// </summary>
+    public async Task<Dictionary<string, byte[]>> ReadThroughTaskAsync(
+        OldSwarm old, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
+    {
+        if (import.Old.IsUnencrypted)
+            throw CliException.Usage(
+                $"{ReaderFlag} would send secrets over an unencrypted connection", null, "Use ssh:// or --from-certs.");
+        if (old.Node(old.NodeId) is not { Spec.Availability: "active" })
+            throw new CliException(
+                ExitCode.Failed, $"the Swarm manager {old.NodeName(old.NodeId)} is not active, and so takes no task",
+                null, "Use an active manager in --from, or give the secrets as files.");
+        try
+        {
+            var service = await import.Old.CreateReaderAsync(Reader(old.NodeId, secrets), ct);
+            var container = await ContainerAsync(service, ct);
+            var data = new Dictionary<string, byte[]>(StringComparer.Ordinal);
+            foreach (var secret in secrets)
+                data[secret.Spec.Name!] = await import.Old.ReadFileAsync(container, $"/run/secrets/{secret.Id}", ct)
+                    ?? throw new CliException(
+                        ExitCode.Failed, $"the task could not read secret {secret.Spec.Name}", null,
+                        $"Give {ReaderFlag} an image that has cat, such as busybox.");
+            return data;
+        }
+        finally
+        {
+            await import.Old.RemoveReadersAsync(CancellationToken.None);
+        }
+    }
+
+    private async Task<string> ContainerAsync(string service, CancellationToken ct)
+    {
+        TaskDto? task = null;
+        await import.WaitAsync("the task that reads the secrets", async token =>
+        {
+            task = (await import.Old.ReadTasksAsync(token)).Tasks.FirstOrDefault(one => one.ServiceId == service);
+            return task?.Status.State switch
+            {
+                "running" => [],
+                "complete" or "failed" or "rejected" or "shutdown" => throw new CliException(
+                    ExitCode.Failed, "the task that reads the secrets has ended", task.Status.Err,
+                    $"Give {ReaderFlag} an image that the manager has or can pull, with cat and sleep."),
+                var state => [$"the task is {state ?? "new"} {task?.Status.Err}"],
+            };
+        }, ct);
+        return task!.Status.ContainerStatus!.ContainerId;
+    }
+
+    private ServiceSpecDto Reader(string node, IEnumerable<TaskFileDto> secrets) => new()
+    {
+        Name = "swarmnet-import-secrets",
+        Labels = new Dictionary<string, string> { [OldSwarmClient.ReaderLabel] = "true" },
+        Mode = new() { Replicated = new() { Replicas = 1 } },
+        TaskTemplate = new()
+        {
+            ContainerSpec = new()
+            {
+                Image = Run.Text(ReaderFlag),
+                Command = ["sleep", ReaderSeconds.ToString(CultureInfo.InvariantCulture)],
+                User = "65534:65534",
+                ReadOnly = true,
+                CapabilityDrop = ["ALL"],
+                StopSignal = "SIGKILL",
+                Healthcheck = new() { Test = ["NONE"] },
+                Secrets =
+                [
+                    .. secrets.Select(secret => new SecretReferenceDto
+                    {
+                        SecretId = secret.Id, SecretName = secret.Spec.Name,
+                        File = new() { Name = secret.Id, Uid = "65534", Gid = "65534", Mode = 0b100_000_000 },
+                    }),
+                ],
+            },
+            LogDriver = new() { Name = "none" },
+            RestartPolicy = new() { Condition = "none" },
+            Placement = new() { Constraints = [$"node.id=={node}"] },
+        },
+    };
+}

@@ -1,0 +1,123 @@
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Specs;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>Carries out a <see cref="CutoverPlan"/>. Each step is complete for all services before the next one.
+/// </summary>
+internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
+{
+    private Invocation Run => import.Run;
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        // A credential helper may fail or ask for a passphrase, so it runs before the downtime.
+        var credentials = new Dictionary<string, string?>(StringComparer.Ordinal);
+        foreach (var move in plan.Services)
+            credentials[move.Old.Name] = Run.IsOn(ImageFlags.WithAuth)
+                ? await ImageChoice.CredentialsAsync(Run, move.Spec.TaskTemplate!.ContainerSpec!.Image, ct)
+                : null;
+        await import.GuardAsync(plan.Units, async () =>
+        {
+            await StopAsync(ct);
+            foreach (var (name, node, host) in plan.Bindings)
+            {
+                import.Log($"Binding volume {name} to node {host}");
+                await Run.Api.ResetVolumeAsync(name, node, copy: name, ct);
+            }
+            await MarkAsync(CutoverPhase.Switching, ct);
+            foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
+                await CreateAsync(move, credentials[move.Old.Name], ct);
+            await WatchAsync(ct);
+            await MarkAsync(CutoverPhase.Moved, ct);
+        });
+    }
+
+    private async Task StopAsync(CancellationToken ct)
+    {
+        foreach (var move in plan.Services)
+        {
+            if (!move.Old.IsHandedOver)
+                import.Log($"Stopping Swarm service {move.Old.Name}");
+            await import.Old.ClaimAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.Hold]), ct);
+        }
+        await import.WaitAsync("Swarm's containers to end", async token =>
+        {
+            await import.Old.RequireClaimsAsync(plan.Services.Select(move => move.Old), token);
+            // Tasks first: a container cannot start after its task has ended.
+            var old = await import.Old.ReadTasksAsync(token);
+            return plan.OldLeftovers(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(one => one.Text);
+        }, ct);
+        // Only such a service's rollback pauses nodes. The rollback of another stack may need its pauses now.
+        if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
+            await import.Old.PauseOnlyAsync([], ct);
+    }
+
+    /// <summary>
+    /// A rollback claims the service first, and lists swarmnet's services second. So either it finds this one, or the
+    /// second check here fails.
+    /// </summary>
+    private async Task CreateAsync(ServiceMove move, string? credentials, CancellationToken ct)
+    {
+        import.Log($"Creating service {move.Old.Name}");
+        await import.Old.RequireClaimsAsync([move.Old], ct);
+        var id = await ServiceUpdateCalls.CreateAsync(Run, ManagerCheck.WithIds(move.Spec, cluster), credentials, ct);
+        if (await import.Old.IsClaimedAsync(move.Old, CancellationToken.None))
+            return;
+        import.Log($"Removing service {move.Old.Name} from swarmnet");
+        await Run.Api.RemoveServiceAsync(id, CancellationToken.None);
+        throw CutoverClaim.Lost(move.Old);
+    }
+
+    /// <summary>Also makes the previous spec a stopped one, so that <c>docker service rollback</c> starts nothing.
+    /// </summary>
+    private async Task MarkAsync(CutoverPhase phase, CancellationToken ct)
+    {
+        foreach (var move in plan.Services)
+            await import.Old.ChangeClaimedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
+    }
+
+    /// <summary>A service that did not run in Swarm is not expected to run now.</summary>
+    private async Task WatchAsync(CancellationToken ct)
+    {
+        var running = plan.Services.Where(move => move.Record.Running > 0).Select(move => move.Old).ToList();
+        // A global service that gets no task counts as converged, but these ran in Swarm.
+        if (running.FindAll(service => service.IsGlobal) is [_, ..] global)
+            await import.WaitAsync("the tasks of global services", async token =>
+            {
+                var missing = new List<string>();
+                foreach (var service in global)
+                    if (await Run.Api.ListTasksAsync([new("service", service.Name)], token) is [])
+                        missing.Add($"{service.Name} has no task: see swarmnet explain service {service.Name}");
+                return missing;
+            }, ct);
+        foreach (var stack in running.GroupBy(service => StackNames.Of(service.Spec.Labels)))
+            if (stack.Key is { } name)
+                await new StackWatcher(Run, name, StackNames.Filter(name)).WatchAsync(
+                    stack.Select(service => service.Name), ImmutableHashSet<string>.Empty,
+                    ProgressPrinter.For(Run.Context), import.Timeout, ct);
+            else
+                foreach (var service in stack)
+                    await new ConvergenceWatcher(Run, ProgressPrinter.For(Run.Context))
+                        .WatchAsync(service.Name, isRollback: false, import.Timeout, ct);
+        ct.ThrowIfCancellationRequested();
+        // Engines sometimes keep a port of the routing mesh after its service has stopped.
+        var publishing = running.FindAll(service => service.Spec.EndpointSpec?.Ports is [_, ..]);
+        if (publishing.Count > 0)
+            await import.WaitAsync("the published ports", async token =>
+            {
+                var closed = new List<string>();
+                foreach (var service in publishing)
+                    closed.AddRange(((await Run.Api.ExplainServiceAsync(service.Name, token)).Closed ?? [])
+                        .Select(port => $"{service.Name} is not published on {port.Name}: {port.Why}"));
+                return closed.Count == 0 ? closed : closed.Prepend(
+                    "If dockerd still holds a port of a stopped Swarm service, restart Docker on that node.");
+            }, ct);
+    }
+}

@@ -1,0 +1,113 @@
+using Orchestrator.Client.Commands.Imports.Planning;
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Imports;
+
+/// <summary>Carries out a <see cref="ReturnPlan"/>.</summary>
+internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan plan)
+{
+    public Task RunAsync(CancellationToken ct) => import.GuardAsync(plan.Units, async () =>
+    {
+        // Stored first, because the places of bind mounts and the ids disappear with swarmnet's services.
+        foreach (var step in plan.Services)
+            await import.Old.ClaimAsync(step.Old, step.Record.Store, ct);
+        // A cutover may have created a service since the plan was made. From now on, it cannot.
+        var services = await import.Run.Api.ListServicesAsync(null, withStatus: false, ct);
+        if (plan.Unplanned(services) is { } added)
+            throw new CliException(
+                ExitCode.Conflict, $"another command has just created service {added.Spec.Name} in swarmnet");
+        foreach (var service in plan.Removed)
+        {
+            import.Log($"Removing service {service.Spec.Name} from swarmnet");
+            await import.Run.Api.RemoveServiceAsync(service.Id, ct);
+        }
+        await import.WaitAsync("the containers to end", async token =>
+        {
+            var tasks = await import.Old.ReadTasksAsync(token);
+            var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
+            return plan.NewLeftovers(cluster).Concat(plan.OldLeftovers(tasks, cluster.Engines)).Select(one => one.Text);
+        }, ct);
+        foreach (var step in plan.Services.OrderBy(step => step.IsBySlot))
+        {
+            import.Log($"Starting Swarm service {step.Old.Name}"
+                + (step.Nodes.Count > 0 ? $" on {ImportScene.Join(step.Nodes.Select(old.NodeName))}" : ""));
+            await (step.IsBySlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
+        }
+        if (plan.Services.Exists(step => step.IsBySlot))
+            await import.Old.PauseOnlyAsync([], ct);
+        await RestoreAsync(ct);
+    });
+
+    private Task StartAsync(ServiceReturn step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
+        step.Old,
+        spec => (step.Record with { Phase = CutoverPhase.Returning })
+            .Constrain(spec, step.Constraints(old.Nodes), replicas, step.PerNode),
+        ct);
+
+    /// <summary>
+    /// Swarm's constraints cannot name a slot. So the service grows by one replica at a time, while the other nodes
+    /// with its data are paused.
+    /// </summary>
+    private async Task StartSlotsAsync(ServiceReturn step, CancellationToken ct)
+    {
+        var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning && step.Misplaced(old) is null;
+        var current = isResumed ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
+        if (current == 0)
+        {
+            await StartAsync(step, replicas: 0, ct);
+            await import.WaitAsync($"the slots of {step.Old.Name} to be free", async token =>
+                (await import.Old.ReadTasksAsync(token)).TasksOf(step.Old)
+                    .Where(task => task.DesiredState is "ready" or "running").Select(task => $"slot {task.Slot}"), ct);
+        }
+        for (var slot = Math.Max(current, 1); slot <= step.Old.Replicas; slot++)
+        {
+            if (slot == current && IsPlaced(old, slot))
+                continue;
+            await import.Old.RequireClaimsAsync([step.Old], ct);
+            try
+            {
+                var node = step.Record.Places[slot - 1];
+                await import.Old.PauseOnlyAsync(node.Length == 0 ? [] : [.. step.Nodes.Except([node])], ct);
+                await StartAsync(step, slot, ct);
+                await import.WaitAsync($"slot {slot} of {step.Old.Name} to be placed", async token =>
+                    IsPlaced(await import.Old.ReadTasksAsync(token), slot)
+                        ? []
+                        : [$"see: docker service ps --no-trunc {step.Old.Name}"], ct);
+            }
+            catch (Exception e) when (e is CliException or OperationCanceledException)
+            {
+                // Once the nodes are active, a waiting task could start on the wrong one.
+                await StartAsync(step, slot - 1, CancellationToken.None);
+                await import.Old.PauseOnlyAsync([], CancellationToken.None);
+                throw;
+            }
+        }
+
+        bool IsPlaced(OldSwarm now, int slot) => now.TasksOf(step.Old)
+            .Any(task => task.Slot == slot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" });
+    }
+
+    /// <summary>Swarm keeps a task whose node still meets the constraints, so this restarts nothing.</summary>
+    private Task RestoreAsync(CancellationToken ct)
+    {
+        var left = plan.Services.ToList();
+        return import.WaitAsync("Swarm's tasks to run", async token =>
+        {
+            await import.Old.RequireClaimsAsync(left.Select(step => step.Old), token);
+            var now = await import.Old.ReadTasksAsync(token);
+            foreach (var step in left)
+                if (step.Misplaced(now) is { } reason)
+                {
+                    await StartAsync(step, replicas: 0, token);
+                    throw new CliException(ExitCode.Failed, $"Swarm service {step.Old.Name} was stopped again", reason);
+                }
+            foreach (var step in left.FindAll(step => step.Missing(now) is null))
+            {
+                import.Log($"Restoring the spec of Swarm service {step.Old.Name}");
+                await import.Old.ChangeClaimedAsync(step.Old, step.Record.Restore, token);
+                left.Remove(step);
+            }
+            return left.Select(step => step.Missing(now)!);
+        }, ct);
+    }
+}

@@ -1,0 +1,33 @@
+using System.CommandLine;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands;
+
+/// <summary>What every inspect does: show those that are there, complain about those that are not.</summary>
+internal static class InspectRun
+{
+    /// <param name="template">an example for <c>--format</c></param>
+    public static IEnumerable<Option> Flags(string template) =>
+    [
+        Flag.Format($"json, or a template like '{template}'", "-f"),
+        Flag.Switch("--pretty", "Print in a human-readable format"),
+    ];
+
+    public static async Task<int> ShowAsync<T>(Invocation run, Func<string, Task<ApiDocument<T>>> get, Action<T> pretty)
+    {
+        var found = new List<ApiDocument<T>>();
+        var isPretty = run.IsOn("--pretty");
+        if (isPretty && run.Has("--format"))
+            throw CliException.Usage("--pretty and --format cannot be used together");
+        var exitCode = await BatchRun.EachAsync(run, async name => found.Add(await get(name)));
+        if (isPretty)
+            foreach (var document in found)
+                pretty(document.Read());
+        else if (found.Count > 0 || string.IsNullOrEmpty(run.Text("--format")))
+            ObjectView.Write(
+                run.Out, found.ConvertAll(document => document.Json),
+                found is [var first, ..] ? first.Schema : TemplateSchema.Open, run.Text("--format"));
+        return exitCode;
+    }
+}

@@ -1,0 +1,44 @@
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Specs;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+internal static class ApplyCommand
+{
+    public static CliCommand Build() => new(
+        "apply", "Create or update objects from Kubernetes manifests, without waiting for their pods.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet apply -f deployment.yaml -f service.yaml", "swarmnet apply -n shop -R -f manifests/",
+            "kustomize build overlays/production | swarmnet apply -f -",
+        ],
+        Flags = [.. KubectlFlags.Create(), .. StackImages.Flags(usual: ImageFlags.Changed)],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var dryRun = KubectlFlags.DryRunSuffix(run);
+        if (!run.Has(KubectlFlags.Files))
+            throw CliException.Usage("no manifests are specified", null, "Use -f FILE, -f FOLDER or -f -.");
+        var manifests = ManifestFiles.Read(
+            run, new InputFiles(run.Context, run.List(KubectlFlags.Files)), run.IsOn(KubectlFlags.Recursive));
+        var targets = await TargetNamespaces.ReadAsync(run, ct);
+        var groups = AppliedNamespace.Group(run, targets.Current, manifests);
+        var spaces = new List<AppliedNamespace>();
+        foreach (var given in groups)
+            spaces.Add(await AppliedNamespace.PreviewApplyAsync(run, targets, given.Key, [.. given], ct));
+        AppliedNamespace.RefuseSharedVolumes(spaces, manifests);
+        if (dryRun is null)
+            await AppliedNamespace.SendAsync(targets, spaces, ct);
+        foreach (var manifest in manifests)
+        {
+            var name = KubeName.Of(manifest);
+            var outcome = AppliedNamespace.IsSkippedHook(manifest)
+                ? "skipped (Helm hook)"
+                : spaces.First(one => groups[one.Step.Name].Contains(manifest)).OutcomeOf(name);
+            run.Out.WriteLine($"{name} {outcome}{dryRun}");
+        }
+        return ExitCode.Ok;
+    }
+}

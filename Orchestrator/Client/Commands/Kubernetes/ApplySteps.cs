@@ -1,0 +1,209 @@
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>
+/// What applying and deleting objects changes in one namespace. The stored objects are translated with and without the
+/// change. Objects that the command names are sent in full, and others only get the difference. Pure.
+/// </summary>
+internal sealed class ApplySteps
+{
+    private readonly StackState _state;
+    private readonly AppliedPlan _before;
+    private readonly AppliedPlan _after;
+    private readonly HashSet<string> _named;
+    private readonly IReadOnlyCollection<string> _deleted;
+    private readonly Func<Manifest?, AppliedPlan> _translateWithout;
+
+    /// <param name="deleted">origins</param>
+    /// <exception cref="ComposeException">the objects are invalid, or others need those that are deleted</exception>
+    public ApplySteps(
+        string space, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
+    {
+        (_state, _deleted) = (state, deleted);
+        _named = [.. given.Select(one => KubeName.Of(one).Origin), .. deleted];
+        var stored = StoredObject.In(state);
+        _before = AppliedPlan.Of(space, stored, [], _ => true);
+        // Their services were removed by other commands, and must not come back.
+        Gone = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
+            .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
+        var kept = stored.Where(one => !_named.Contains(one.Origin) && !Gone.Contains(one.Origin));
+        _translateWithout = omitted =>
+            AppliedPlan.Of(space, kept, [.. given.Where(one => one != omitted)], _before.Invalid.ContainsKey);
+        _after = _translateWithout(null);
+        Plan = Select();
+    }
+
+    /// <summary>The origins of stored workloads that have no service.</summary>
+    public ImmutableHashSet<string> Gone { get; }
+
+    /// <summary>The part of the translation that is to be sent.</summary>
+    public StackPlan Plan { get; }
+
+    /// <summary>As in a request; null unless the command names a ResourceQuota.</summary>
+    public QuotaDto? Quota => !_named.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
+        ? null
+        : new QuotaDto
+        {
+            NanoCpus = Limit(quota => quota.NanoCpus),
+            MemoryBytes = Limit(quota => quota.MemoryBytes),
+            Tasks = Limit(quota => quota.Tasks),
+            Ports = Limit(quota => quota.Ports),
+        };
+
+    /// <summary>Those that earlier commands have not shown, and one for each stored object that is left out.</summary>
+    public IEnumerable<ComposeProblem> NewWarnings(IEnumerable<ComposeFile> givenFiles)
+    {
+        var known = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
+        var given = givenFiles.ToHashSet();
+        // Two objects may have the same warning: it is the given one that is new.
+        foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Place.Source)))
+            if (known.GetValueOrDefault(warning.Text) > 0)
+                known[warning.Text]--;
+            else
+                yield return warning;
+        foreach (var (_, error) in _after.Invalid.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+            yield return new(error.Place, $"ignored until it is applied again or deleted: {error.Text}", false);
+    }
+
+    /// <summary>Workloads that the command does not name, but that would start on other data.</summary>
+    public IEnumerable<ServiceSpecDto> Rebound => Plan.Services.Select(service => service.Spec)
+        .Where(spec => !IsNamed(spec.Labels) && Storage(LiveService(spec.Name)!.Spec).Except(Storage(spec)).Any());
+
+    /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
+    public IEnumerable<string> MissingPolicies => _after.Invalid
+        .Where(pair => !Plan.Services.IsEmpty && KubeName.OfOrigin(pair.Key)?.Kind.Name == "NetworkPolicy")
+        .Select(pair => $"{pair.Key}: {pair.Value.Text}").Order(StringComparer.Ordinal);
+
+    /// <summary>Whether a claim of this namespace depends on a given PersistentVolume.</summary>
+    public bool Uses(Manifest volume)
+    {
+        try
+        {
+            return !Sources(_translateWithout(volume)).SequenceEqual(Sources(_after));
+        }
+        catch (ComposeException)
+        {
+            return true;
+        }
+
+        static IEnumerable<string?> Sources(AppliedPlan plan) =>
+            plan.Stack.Services.SelectMany(service => Storage(service.Spec));
+    }
+
+    /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
+    public StackSteps Between(StackState state)
+    {
+        var steps = StackSteps.Between(Plan, state, prunes: false).Pruning(_after.Stack, state);
+        // The translation need not list the files of a stored Secret or ConfigMap, so only named ones lose any.
+        return steps with
+        {
+            Removed = steps.Removed.RemoveAll(service => !IsNamed(service.Spec.Labels)
+                && _before.Stack.Services.All(old => old.Spec.Name != service.Spec.Name)),
+            RemovedNames = steps.RemovedNames.RemoveAll(name => !IsNamed(name.Spec.Labels)
+                && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
+            RemovedSecrets = Removed(steps.RemovedSecrets, state.Secrets),
+            RemovedConfigs = Removed(steps.RemovedConfigs, state.Configs),
+        };
+
+        // A file of a deleted object is still in the translation if a workload refers to it by its key.
+        ImmutableArray<TaskFileDto> Removed(ImmutableArray<TaskFileDto> dropped, IReadOnlyList<TaskFileDto> all) =>
+        [
+            .. dropped.Where(file => IsNamed(file.Spec.Labels)).Union(all.Where(file =>
+                StackNames.Of(file.Spec.Labels) == StackNames.Applied
+                && _deleted.Contains(StackNames.OriginOf(file.Spec.Labels)))),
+        ];
+    }
+
+    private static IEnumerable<string?> Storage(ServiceSpecDto spec) => spec.Mounts()
+        .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
+        .Select(mount => mount.Source).Where(source => source is not null);
+
+    private StackPlan Select()
+    {
+        ImmutableArray<PlannedService> services = [.. _after.Stack.Services.Select(ToSend).OfType<PlannedService>()];
+        var names = _after.Stack.ServiceNames.RemoveAll(name => !IsSent(name.Spec));
+        return _after.Stack with
+        {
+            Services = services,
+            ServiceNames = names,
+            Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
+            Secrets = Files(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
+            Configs = Files(_after.Stack.Configs, services, spec => spec.ConfigNames(), (_, _) => false),
+        };
+    }
+
+    private PlannedService? ToSend(PlannedService service)
+    {
+        var name = service.Spec.Name;
+        if (IsNamed(service.Spec.Labels))
+            return service;
+        // A stored object alone creates nothing: a user with fewer permissions may have written it.
+        if (_before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is not { } before
+            || LiveService(name) is not { } live)
+            return null;
+        // Another template would run a job again.
+        var after = live.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
+            && new KubeWorkload(live).Name.Kind != KubeKind.CronJob
+            ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate }
+            : service.Spec;
+        var raisesMinimum = after.Mode is { Replicated.Replicas: null }
+            && service.MinReplicas > (before.MinReplicas ?? 0);
+        // An autoscaler that the command names is sent in full, whatever the stored one says.
+        var basis = after.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
+            && _named.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin)
+            ? WithAutoscalingOf(live.Spec, before.Spec)
+            : before.Spec;
+        if (!raisesMinimum && SpecMerge.AreSame(basis, after))
+            return null;
+        var merged = SpecMerge.Onto(live.Spec, basis, after);
+        return service with { Spec = raisesMinimum ? merged with { Mode = after.Mode } : merged };
+    }
+
+    private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec)
+    {
+        return spec with
+        {
+            Labels = spec.Labels!.Where(label => !IsOfAutoscaling(label.Key))
+                .Concat(source.Labels!.Where(label => IsOfAutoscaling(label.Key))).ToDictionary(),
+        };
+
+        static bool IsOfAutoscaling(string label) => label == ManifestLabels.Autoscaler
+            || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
+    }
+
+    private bool IsSent(ServiceNameSpecDto name) => IsNamed(name.Labels)
+        || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
+        || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
+
+    /// <summary>The files of named objects, and those that the services refer to.</summary>
+    private ImmutableArray<PlannedFile> Files(
+        ImmutableArray<PlannedFile> planned, ImmutableArray<PlannedService> services,
+        Func<ServiceSpecDto, IEnumerable<string>> mounted, Func<ServiceSpecDto, string, bool> isUsed)
+    {
+        // A merged spec may refer to files that no translation has.
+        var references = services.SelectMany(
+            service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Place)).ToList();
+        var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
+        return
+        [
+            .. planned.Where(file => IsNamed(file.Request?.Labels) || names.Contains(file.Name)
+                    || services.Any(service => isUsed(service.Spec, file.Name)))
+                .Select(file => IsNamed(file.Request?.Labels) ? file : file with { Request = null })
+                .UnionBy(references, file => file.Name),
+        ];
+    }
+
+    private long? Limit(Func<QuotaDto, long?> read) =>
+        read(_after.Quota ?? new()) ?? (read(_before.Quota ?? new()) is null ? null : -1);
+
+    private bool IsNamed(IReadOnlyDictionary<string, string>? labels) =>
+        StackNames.OriginOf(labels) is { } origin && _named.Contains(origin);
+
+    private ServiceDto? LiveService(string? name) => _state.Services
+        .FirstOrDefault(service => service.Spec.Name == name && StackNames.Of(service) == StackNames.Applied);
+}

@@ -1,0 +1,161 @@
+using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Specs;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+internal static class DeleteCommand
+{
+    private const string IgnoreMissing = "--ignore-not-found";
+
+    /// <summary>The managers forget a removed service shortly after its last task has stopped.</summary>
+    private const int NamespaceAttempts = 10;
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+
+    public static CliCommand Build() => new(
+        "delete", "Delete Kubernetes objects by name or from manifests. Volumes are kept.", RunAsync)
+    {
+        Examples = ["swarmnet delete deployment web", "swarmnet delete --ignore-not-found -f manifests/"],
+        Usage = "[KIND NAME... | KIND/NAME...]",
+        MaxArguments = CliCommand.Unlimited,
+        Flags =
+        [
+            .. KubectlFlags.Create(), Flag.Switch(IgnoreMissing, "Do not fail if an object does not exist"),
+            .. StackImages.Flags(usual: ImageFlags.Changed),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var dryRun = KubectlFlags.DryRunSuffix(run);
+        var names = KubeName.Parse(run.Arguments);
+        var hasFiles = run.Has(KubectlFlags.Files);
+        if (hasFiles ? run.Arguments.Count > 0 : names.Count == 0)
+            throw CliException.Usage(
+                "specify the objects either by kind and name, or with -f", null, "See: swarmnet delete --help");
+        var manifests = !hasFiles ? [] : ManifestFiles.Read(
+            run, new InputFiles(run.Context, run.List(KubectlFlags.Files)), run.IsOn(KubectlFlags.Recursive));
+        var targets = await TargetNamespaces.ReadAsync(run, ct);
+        var groups = hasFiles
+            ? AppliedNamespace.Group(run, targets.Current, manifests)
+                .SelectMany(group => group, (group, one) => (Space: group.Key, Name: KubeName.Of(one)))
+            : names.Select(name => (Space: name.Kind == KubeKind.Namespace ? name.Name : targets.Current, Name: name));
+        var deletions = new List<Deletion>();
+        foreach (var group in groups.Distinct().GroupBy(pair => pair.Space, pair => pair.Name))
+            deletions.Add(await PreviewAsync(targets, group.Key, [.. group], onlyApplied: hasFiles, ct));
+        if (dryRun is null)
+            await AppliedNamespace.SendAsync(
+                targets, [.. deletions.Select(one => one.Change).OfType<AppliedNamespace>()], ct);
+        var exitCode = ExitCode.Ok;
+        foreach (var deletion in deletions)
+            foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace))
+                try
+                {
+                    await FinishAsync(run, targets, deletion, name, dryRun, ct);
+                }
+                catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)
+                {
+                    await run.Out.FlushAsync(ct);
+                    (deletion.Change is null ? run : targets.In(deletion.Space)).Hints.Apply(e).WriteTo(run.Error);
+                    exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
+                }
+        return exitCode;
+    }
+
+    /// <param name="onlyApplied">a file does not say which stack it was deployed as</param>
+    private static async Task<Deletion> PreviewAsync(
+        TargetNamespaces targets, string space, IReadOnlyList<KubeName> names, bool onlyApplied, CancellationToken ct)
+    {
+        if (!targets.Exists(space))
+            return new Deletion(space, names, [], null);
+        var state = await targets.ReadStateAsync(space, isDefined: false, ct);
+        var origins = AppliedNamespace.OriginsIn(state);
+        var applied = names.Where(name => origins.Contains(name.Origin)).ToList();
+        // Only by the name that "get" shows: by its alias, a repeated command would delete another stack's object.
+        var others = onlyApplied ? [] : names.Except(applied).ToList();
+        var workloads = state.Services.Select(service => new KubeWorkload(service))
+            .Where(workload => others.Contains(workload.Name)).ToList();
+        var serviceNames = state.Names.Where(name => others.Contains(NameOf(name))).ToList();
+        var change = await AppliedNamespace.PreviewDeleteAsync(
+            targets, space, state, [.. applied.Select(name => name.Origin)], ct);
+        change = change.AlsoRemoving([.. workloads.Select(workload => workload.Service)], serviceNames);
+        return new Deletion(space, names,
+        [
+            .. applied, .. workloads.Select(workload => workload.Name), .. serviceNames.Select(NameOf),
+            .. names.Where(name => name.Kind == KubeKind.Namespace),
+        ], change);
+
+        static KubeName NameOf(ServiceNameDto name) => new(KubeKind.Service, name.Spec.Name!);
+    }
+
+    private static async Task FinishAsync(
+        Invocation run, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRun,
+        CancellationToken ct)
+    {
+        var isFound = deletion.Found.Contains(name);
+        var data = name.Kind == KubeKind.Claim && deletion.Change is not null
+            ? await DataNoteAsync(targets.In(deletion.Space), name, isFound, ct)
+            : null;
+        if (!isFound && !run.IsOn(IgnoreMissing))
+            throw name.NotFound(data ?? HintFor(name, deletion.Change?.State ?? new StackState()));
+        if (isFound && name.Kind == KubeKind.Namespace && dryRun is null)
+            await RemoveNamespaceAsync(targets, name.Name, ct);
+        if (isFound)
+            run.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{dryRun}");
+        await run.Out.FlushAsync(ct);
+        if (data is not null)
+            run.Error.WriteLine(targets.In(deletion.Space).Hints.Apply(data));
+        else if (isFound && name.Kind == KubeKind.PersistentVolume)
+            run.Error.WriteLine($"No data of {name} was deleted.");
+    }
+
+    private static async Task<string?> DataNoteAsync(
+        Invocation run, KubeName claim, bool isFound, CancellationToken ct) =>
+        (await run.Api.ListVolumesAsync(null, ct)).Any(volume => volume.Name == claim.Name)
+            ? $"The data of {claim} is kept in volume {claim.Name}, and a new claim of that name gets it again. "
+                + $"To delete the data: swarmnet volume rm {claim.Name}"
+            : isFound
+                ? $"No data of {claim} was deleted, and there is no volume {claim.Name}. List the volumes with "
+                    + "swarmnet volume ls, and delete their data with swarmnet volume rm."
+                : null;
+
+    private static string? HintFor(KubeName name, StackState state)
+    {
+        var stack = state.Services.Select(one => one.Spec.Labels).Concat(state.Names.Select(one => one.Spec.Labels))
+            .Concat(state.Secrets.Concat(state.Configs).Select(one => one.Spec.Labels))
+            .Where(labels => StackNames.OriginOf(labels) == name.Origin).Select(StackNames.Of).FirstOrDefault();
+        if (stack is not null)
+            return $"It was not applied, but stack {stack} has it. Deploy that stack without it and with --prune, or "
+                + $"run: swarmnet stack rm {stack}";
+        if (name.Kind == KubeKind.Service && state.Services.Any(service => service.Spec.Name == name.Name))
+            return $"To remove the swarmnet service of that name with its tasks: swarmnet service rm {name.Name}";
+        return name.Kind == KubeKind.Pod
+            ? "The pods of a workload cannot be deleted one by one. Replace all: swarmnet rollout restart KIND/NAME"
+            : null;
+    }
+
+    /// <summary>Unlike kubectl, this deletes nothing that the command does not name.</summary>
+    private static async Task RemoveNamespaceAsync(TargetNamespaces targets, string name, CancellationToken ct)
+    {
+        var run = targets.In(name);
+        if (name != TargetNamespaces.Default)
+            await CommonNetworks.RemoveUnusedAsync(run, TextWriter.Null, ct);
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                await run.Api.RemoveNamespaceAsync(name, ct);
+                return;
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.InUse && attempt < NamespaceAttempts)
+            {
+                await Task.Delay(RetryDelay, run.Context.Clock, ct);
+            }
+    }
+
+    /// <param name="Found">those of the names that exist</param>
+    /// <param name="Change">null if the namespace does not exist</param>
+    private sealed record Deletion(
+        string Space, IReadOnlyList<KubeName> Names, IReadOnlyList<KubeName> Found, AppliedNamespace? Change);
+}

@@ -1,0 +1,132 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+internal static class GetCommand
+{
+    private const string Selector = "--selector";
+    private const string Everywhere = NamespacedLists.FlagName;
+    private const string Output = "--output";
+    private const string NoHeaders = "--no-headers";
+    private const string IgnoreMissing = "--ignore-not-found";
+    private const string All = "all";
+    private const int MaxNotes = 10;
+
+    public static CliCommand Build() => new(
+        "get", "List workloads, pods and services with kubectl's columns. KIND is deployments, statefulsets, "
+        + "daemonsets, jobs, cronjobs, pods, services, hpa or all.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet get deployments", "swarmnet get pods -n shop -l app=web -o wide",
+            "swarmnet get deployment/web -o json",
+        ],
+        Usage = "KIND[,KIND...] [NAME...] | KIND/NAME...",
+        MinArguments = 1,
+        MaxArguments = CliCommand.Unlimited,
+        Choices = [All, .. KubeKind.Listed.Select(kind => kind.Plural)],
+        Flags =
+        [
+            Flag.Text(Selector, "Label selector, such as 'app=web,tier!=db' or 'env in (a,b)'", "selector", "-l"),
+            NamespacedLists.CreateFlag(),
+            Flag.Text(Output, "Output format: wide, name or json", "format", "-o"),
+            Flag.Switch(NoHeaders, "Do not print the column headers"),
+            Flag.Switch(IgnoreMissing, "Do not fail if a named object does not exist"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var output = run.Choice(Output, "wide", "name", "json");
+        var matches = run.Read(Selector, run.Text(Selector) ?? "", SelectorSyntax.Parse);
+        var (kinds, names) = Requested(run.Arguments);
+        if (names.Count > 0 && (run.Has(Selector) || run.IsOn(Everywhere)))
+            throw CliException.Usage($"names cannot be combined with {Selector} or {Everywhere}");
+        var current = run.IsOn(Everywhere) ? null : await TargetNamespaces.CurrentAsync(run, ct);
+        var rows = new List<KubeRow>();
+        foreach (var space in current is not null ? [current] : await NamespacesAsync(run, ct))
+            rows.AddRange((await KubeListing.ReadAsync(current is null ? run.In(space) : run, kinds, ct))
+                .Where(row => matches(row.Labels ?? ImmutableDictionary<string, string>.Empty))
+                .Select(row => row with { Namespace = space }));
+        var found = names.Select(name => (Name: name, Row: KubeListing.Find(rows, name))).ToList();
+        List<KubeRow> shown = names.Count > 0
+            ? [.. found.Select(one => one.Row).OfType<KubeRow>()]
+            : [.. kinds.SelectMany(kind => rows.Where(row => row.Name.Kind == kind))];
+        if (output == "json" && (names.Count != 1 || shown.Count > 0))
+            run.Out.WriteLine(JsonText.Indented(names.Count == 1 ? shown[0].ToJson() : ToJson(shown)));
+        else if (output == "name")
+            shown.ForEach(row => run.Out.WriteLine(row.Name));
+        else if (shown.Count > 0)
+            WriteTables(run, shown, withKinds: kinds.Count > 1, isWide: output == "wide");
+        else if (names.Count == 0 && !run.IsOn(IgnoreMissing))
+            run.Error.WriteLine(current is null ? "No resources found" : $"No resources found in {current} namespace.");
+        await run.Out.FlushAsync(ct);
+        var missing = run.IsOn(IgnoreMissing) ? [] : found.FindAll(one => one.Row is null);
+        missing.ForEach(one => one.Name.NotFound().WriteTo(run.Error));
+        return missing.Count > 0 ? ExitCode.NotFound : ExitCode.Ok;
+    }
+
+    private static async Task<string[]> NamespacesAsync(Invocation run, CancellationToken ct) =>
+        [.. (await run.Api.ListNamespacesAsync(ct)).Select(space => space.Name).Order(StringComparer.Ordinal)];
+
+    private static (IReadOnlyList<KubeKind> Kinds, IReadOnlyList<KubeName> Names) Requested(
+        IReadOnlyList<string> arguments)
+    {
+        var names = arguments is [var only] && !only.Contains('/', StringComparison.Ordinal) ? []
+            : KubeName.Parse(arguments);
+        var kinds = (names.Count > 0 ? names.Select(name => name.Kind) : arguments[0].Split(',')
+            .SelectMany(word => word == All ? KubeKind.Listed : [KubeKind.Parse(word)])).Distinct().ToList();
+        if (kinds.Find(kind => !KubeKind.Listed.Contains(kind)) is not { } other)
+            return (kinds, names);
+        var command = other.Name switch
+        {
+            "Secret" => "secret ls",
+            "ConfigMap" => "config ls",
+            "Ingress" or "HTTPRoute" => "route ls",
+            "PersistentVolumeClaim" or "PersistentVolume" => "volume ls",
+            "Namespace" or "ResourceQuota" => "namespace ls",
+            _ => "get --help",
+        };
+        throw CliException.Usage($"\"swarmnet get\" does not list {other.Plural}", null, $"See: swarmnet {command}");
+    }
+
+    private static JsonObject ToJson(IEnumerable<KubeRow> rows) => new()
+    {
+        ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = new JsonArray([.. rows.Select(row => row.ToJson())]),
+    };
+
+    private static void WriteTables(Invocation run, List<KubeRow> rows, bool withKinds, bool isWide)
+    {
+        foreach (var (index, kind) in rows.GroupBy(row => row.Name.Kind).Index())
+        {
+            var table = new TextTable();
+            if (!run.IsOn(NoHeaders))
+            {
+                if (index > 0)
+                    run.Out.WriteLine();
+                table.Add([.. CellsOf(kind.First()).Select(cell => cell.Header)]);
+            }
+            foreach (var row in kind)
+                table.Add([.. CellsOf(row).Select(cell => cell.Text)]);
+            table.WriteTo(run.Out);
+        }
+        run.Out.Flush();
+        foreach (var same in rows.Where(row => row.Problem is [_, ..]).GroupBy(row => row.Problem).Take(MaxNotes))
+            run.Error.WriteLine($"Note: {same.First().Name.Name}"
+                + $"{(same.Count() > 1 ? $" and {KubeRow.Count(same.Count() - 1)} more" : "")}: {same.Key}");
+
+        IEnumerable<(string Header, string Text)> CellsOf(KubeRow row)
+        {
+            if (run.IsOn(Everywhere))
+                yield return ("NAMESPACE", row.Namespace);
+            yield return ("NAME", withKinds ? row.Name.ToString() : row.Name.Name);
+            foreach (var cell in row.Cells.Append(("AGE", KubeRow.Age(run.Now - row.CreatedAt)))
+                .Concat(isWide ? row.WideCells : []))
+                yield return cell;
+        }
+    }
+}

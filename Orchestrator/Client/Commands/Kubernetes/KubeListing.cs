@@ -1,0 +1,55 @@
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Commands.Tasks;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>Reads the objects of a namespace, with a fixed number of requests and one per autoscaler.</summary>
+internal static class KubeListing
+{
+    private static readonly KeyValuePair<string, string>[] Wanted =
+        [new("desired-state", "ready"), new("desired-state", "running"), new("desired-state", "complete")];
+
+    /// <returns>in the order of the kinds, and then by name</returns>
+    public static async Task<IReadOnlyList<KubeRow>> ReadAsync(
+        Invocation run, IReadOnlyList<KubeKind> kinds, CancellationToken ct)
+    {
+        var services = await run.Api.ListServicesAsync(null, withStatus: true, ct);
+        var workloads = services.Select(service => new KubeWorkload(service)).ToList();
+        var listed = workloads.FindAll(one => one.Name.Kind != KubeKind.Pod && kinds.Contains(one.Name.Kind));
+        var hasPods = kinds.Contains(KubeKind.Pod) && workloads.Count > 0;
+        IReadOnlyList<TaskDto> all =
+            hasPods || listed.Count > 0 ? await run.Api.ListTasksAsync(hasPods ? [] : Wanted, ct) : [];
+        var tasks = all.ToLookup(task => task.ServiceId);
+        var rows = new List<KubeRow>();
+        if (listed.Count > 0)
+        {
+            var upToDate = (await run.Api.ListTasksAsync([new("_up-to-date", "true"), .. Wanted], ct))
+                .Select(task => task.Id).ToHashSet(StringComparer.Ordinal);
+            rows.AddRange(listed.Select(one => WorkloadRows.Of(one, tasks[one.Service.Id], upToDate, run.Now)));
+        }
+        if (hasPods)
+        {
+            var hosts = (await run.Api.ListNodesAsync(null, ct))
+                .ToDictionary(node => node.Id, node => node.Description.Hostname ?? node.Id, StringComparer.Ordinal);
+            rows.AddRange(workloads.SelectMany(one => PodRows.Of(one, tasks[one.Service.Id], hosts)));
+        }
+        if (kinds.Contains(KubeKind.Autoscaler))
+            foreach (var one in workloads.Where(one => AutoscaledService.PolicyOf(one.Service.Spec) is not null))
+                if ((await run.Api.ExplainServiceAsync(one.Service.Id, ct)).Autoscaling is { } scaling)
+                    rows.Add(AutoscalerRows.Of(one, scaling));
+        if (kinds.Contains(KubeKind.Service))
+            rows.AddRange(KubeServiceRows.Of(await StackState.AnyNamesAsync(run, null, ct), services));
+        return
+        [
+            .. kinds.SelectMany(kind =>
+                rows.Where(row => row.Name.Kind == kind).OrderBy(row => row.Name.Name, NaturalOrder.Instance)),
+        ];
+    }
+
+    public static KubeRow? Find(IReadOnlyList<KubeRow> rows, KubeName name) =>
+        KubeWorkload.Find(rows.Where(row => row.Name.Kind == name.Kind), name, row => row.Name.Name, row => row.Alias)
+        ?? rows.FirstOrDefault(row => row.Name.Kind == name.Kind && row.TaskName == name.Name);
+}

@@ -1,0 +1,74 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Stacks;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>Service names, and services that are not from manifests, as Kubernetes Services. Pure.</summary>
+internal static class KubeServiceRows
+{
+    public static IEnumerable<KubeRow> Of(IReadOnlyList<ServiceNameDto> names, IReadOnlyList<ServiceDto> services) =>
+        names.Select(name => OfName(name, services)).UnionBy(
+            services.Where(service => StackNames.OriginOf(service.Spec.Labels) is null && service.JobStatus is null)
+                .Select(OfService),
+            row => row.Name);
+
+    private static KubeRow OfName(ServiceNameDto name, IReadOnlyList<ServiceDto> services)
+    {
+        var spec = ServiceNameRules.WithDefaults(name.Spec);
+        var published = services.Where(service => !spec.Headless && spec.Services!.Contains(service.Spec.Name))
+            .SelectMany(service => service.Endpoint.Ports ?? []).Where(port => port.PublishMode != "host").ToList();
+        var ports = spec.Ports!.Select(port => new KubePort(port.Port, port.TargetPort, port.Protocol!, published
+            .Find(one => one.TargetPort == port.TargetPort && one.Protocol == port.Protocol)?.PublishedPort ?? 0));
+        var shown = new KubeName(KubeKind.Service, KubeWorkload.ShownName(spec.Name, spec.Labels));
+        var row = new KubeRow(shown, name.Id, name.CreatedAt)
+        {
+            Alias = KubeWorkload.AliasOf(spec.Labels),
+            Labels = spec.Labels,
+            WideCells = [("WORKLOADS", KubeRow.List(spec.Services!))],
+        };
+        var address = spec.Headless ? "None" : name.Addresses is [var first, ..] ? first : null;
+        return With(row, address, [.. ports], spec.ExternalName);
+    }
+
+    /// <summary>Such a service has a name and an address of its own.</summary>
+    private static KubeRow OfService(ServiceDto service)
+    {
+        var row = new KubeRow(new KubeName(KubeKind.Service, service.Spec.Name ?? ""), service.Id, service.CreatedAt)
+        {
+            Labels = service.Spec.Labels, WideCells = [("WORKLOADS", service.Spec.Name ?? "")],
+        };
+        var ports = (service.Endpoint.Ports ?? []).Select(
+            port => new KubePort(port.TargetPort, port.TargetPort, port.Protocol ?? "tcp", port.PublishedPort));
+        return With(row, service.Endpoint.VirtualIps is [.., var last] ? last.Addr : "None", [.. ports], null);
+    }
+
+    private static KubeRow With(KubeRow row, string? address, KubePort[] ports, string? external)
+    {
+        address = address?.Split('/')[0];
+        var type = external is not null ? "ExternalName" : ports.Any(port => port.Node > 0) ? "NodePort" : "ClusterIP";
+        return row with
+        {
+            Cells =
+            [
+                ("TYPE", type), ("CLUSTER-IP", address ?? KubeRow.None),
+                ("EXTERNAL-IP", external ?? (type == "NodePort" ? "<nodes>" : KubeRow.None)),
+                ("PORT(S)", KubeRow.List(ports.Select(port => KubeRow.Count(port.Port)
+                    + (port.Node > 0 ? $":{KubeRow.Count(port.Node)}" : "") + $"/{port.Protocol.ToUpperInvariant()}"))),
+            ],
+            Spec = new()
+            {
+                ["type"] = type,
+                ["clusterIP"] = address,
+                ["externalName"] = external,
+                ["ports"] = new JsonArray([.. ports.Select(port => new JsonObject
+                {
+                    ["port"] = port.Port, ["targetPort"] = port.Target, ["protocol"] = port.Protocol.ToUpperInvariant(),
+                    ["nodePort"] = port.Node > 0 ? port.Node : null,
+                })]),
+            },
+        };
+    }
+
+    /// <param name="Node">published on every node; 0 if it is not</param>
+    private readonly record struct KubePort(uint Port, uint Target, string Protocol, uint Node);
+}

@@ -1,0 +1,54 @@
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>A service as a Kubernetes workload. One that is not from a manifest gets the kind of its mode. Pure.
+/// </summary>
+internal sealed record KubeWorkload(ServiceDto Service)
+{
+    public KubeName Name { get; } = new(KindOf(Service.Spec), ShownName(Service.Spec.Name, Service.Spec.Labels));
+
+    /// <summary>The name in the manifest, which several stacks may share.</summary>
+    public string? Alias => AliasOf(Service.Spec.Labels);
+
+    /// <summary>An applied object has the name of its manifest. Others have their name in the cluster, which is unique.
+    /// </summary>
+    public static string ShownName(string? name, IReadOnlyDictionary<string, string>? labels) =>
+        (StackNames.Of(labels) == StackNames.Applied ? AliasOf(labels) : null) ?? name ?? "";
+
+    public static string? AliasOf(IReadOnlyDictionary<string, string>? labels) =>
+        KubeName.OfOrigin(StackNames.OriginOf(labels))?.Name;
+
+    public static KubeWorkload Find(IReadOnlyList<ServiceDto> services, KubeName wanted) => Find(
+        services.Select(service => new KubeWorkload(service)).Where(one => one.Name.Kind == wanted.Kind), wanted,
+        one => one.Name.Name, one => one.Alias) ?? throw wanted.NotFound(
+        Suggestions.DidYouMean(wanted.Name, services.Select(service => new KubeWorkload(service).Name.Name)
+            .Where(name => name != wanted.Name)) ?? "List the workloads: swarmnet get all");
+
+    /// <summary>By name, or else by alias.</summary>
+    /// <exception cref="CliException">several have the alias</exception>
+    public static T? Find<T>(IEnumerable<T> objects, KubeName wanted, Func<T, string> name, Func<T, string?> alias)
+        where T : class
+    {
+        var all = objects.ToList();
+        return all.Find(one => name(one) == wanted.Name) ?? all.FindAll(one => alias(one) == wanted.Name) switch
+        {
+            [] => null,
+            [var only] => only,
+            var several => throw new CliException(ExitCode.Conflict, $"{wanted} is in several stacks", null,
+                $"Use one of these names: {string.Join(", ", several.Select(name).Order(StringComparer.Ordinal))}"),
+        };
+    }
+
+    private static KubeKind KindOf(ServiceSpecDto spec) =>
+        KubeName.OfOrigin(StackNames.OriginOf(spec.Labels))?.Kind ?? spec.Mode switch
+        {
+            { Global: not null } => KubeKind.DaemonSet,
+            { ReplicatedJob: not null } or { GlobalJob: not null } =>
+                spec.Labels?.GetValueOrDefault(ServiceOptions.Schedule.Label) is { Length: > 0 }
+                    ? KubeKind.CronJob
+                    : KubeKind.Job,
+            _ => KubeKind.Deployment,
+        };
+}

@@ -1,0 +1,53 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Logs;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+internal static class PodLogsCommand
+{
+    public static CliCommand Build() => new(
+        "logs", "Show the logs of a pod, or of all pods of a workload or service.", RunAsync)
+    {
+        Examples = ["swarmnet logs web.2", "swarmnet logs -n shop --follow --tail 100 deployment/web"],
+        Usage = "POD|KIND/NAME|SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags = [.. LogView.Flags().Select(AsKubectl)],
+    };
+
+    private static Option AsKubectl(Option flag)
+    {
+        flag.Aliases.Remove("-n"); // the namespace
+        if (flag is Option<bool> { Name: "--raw" } raw)
+        {
+            raw.DefaultValueFactory = _ => true;
+            raw.Description = "Print the lines without a prefix (default true)";
+        }
+        return flag;
+    }
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var lines = LogView.Selection(run);
+        var isQualified = run.Arguments[0].Contains('/', StringComparison.Ordinal);
+        var name = isQualified ? KubeName.Parse(run.Arguments)[0] : new KubeName(KubeKind.Pod, run.Arguments[0]);
+        var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
+        var whole = name.Kind != KubeKind.Pod ? KubeWorkload.Find(services, name).Service
+            : services.FirstOrDefault(service => service.Spec.Name == name.Name);
+        if (whole is not null)
+            return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, whole.Id), lines, [whole], ct);
+        var pod = KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name)
+            ?? throw name.NotFound("List the pods: swarmnet get pods");
+        var task = await run.Api.GetTaskAsync(pod.Id, ct);
+        var owner = await run.Api.GetServiceAsync(task.ServiceId!, ct);
+        // In a crash loop, the pod is a replacement that has not started. The output is that of its predecessors.
+        if (task is { DesiredState: "ready", Labels: { } labels } && labels.ContainsKey(LabelNames.RestartReplaces))
+            return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, owner.Id),
+                lines with { Task = ShownWords.Slot(task) ?? task.NodeId }, [owner], ct);
+        return await LogView.ShowAsync(run, new LogTarget(LogScope.Task, pod.Id), lines, [owner], ct);
+    }
+}

@@ -1,0 +1,132 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>Tasks as pods. Pure.</summary>
+internal static class PodRows
+{
+    public static bool IsWanted(TaskDto task) =>
+        task.DesiredState is "ready" or "running" or "complete" && !HasEnded(task);
+
+    /// <summary>A running task has an error while its readiness probe fails or its node is down.</summary>
+    public static bool IsReady(TaskDto task) =>
+        IsWanted(task) && task.Status is { State: "running", Err: null or "" };
+
+    /// <summary>The containers' names and images, as in a pod's spec.</summary>
+    public static IEnumerable<(string Name, string Image)> ContainersOf(ServiceSpecDto service, TaskSpecDto? task) =>
+        (task?.Pod?.Containers ?? []).Where(one => one.Kind == PodContainerDto.Sidecar)
+            .Select(one => (one.Name ?? "", ShownWords.Image(one.ContainerSpec?.Image, inFull: false)))
+            .Prepend((PodOptions.MainName.Read(service.Labels), ShownWords.Image(task?.ContainerSpec?.Image, false)));
+
+    public static JsonArray ToJson(IEnumerable<(string Name, string Image)> containers) =>
+        new([.. containers.Select(one => new JsonObject { ["name"] = one.Name, ["image"] = one.Image })]);
+
+    /// <summary>
+    /// A slot's current task is <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet, and others there have
+    /// their full names. Tasks that have ended are shown only if nothing replaces them.
+    /// </summary>
+    /// <param name="tasks">of the workload, with its history</param>
+    /// <param name="hosts">host names by node id</param>
+    public static IEnumerable<KubeRow> Of(
+        KubeWorkload workload, IEnumerable<TaskDto> tasks, IReadOnlyDictionary<string, string> hosts)
+    {
+        foreach (var place in tasks.GroupBy(task => ShownWords.Slot(task) ?? task.NodeId ?? ""))
+        {
+            var ordered = place.OrderByDescending(IsWanted).ThenByDescending(task => task.CreatedAt).ToList();
+            var shown = ordered.Where(task => !HasEnded(task) || (task == ordered[0] && IsResult(task)));
+            var hasFailed = ordered.Find(HasEnded)?.Status.State is "failed" or "rejected";
+            foreach (var task in shown)
+            {
+                var name = task == ordered[0]
+                    ? $"{workload.Service.Spec.Name}.{hosts.GetValueOrDefault(place.Key, place.Key)}"
+                    : $"{workload.Service.Spec.Name}.{place.Key}.{task.Id}";
+                var row = Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), hasFailed);
+                yield return task == ordered[0] && workload.Name.Kind == KubeKind.StatefulSet
+                    ? WithOrdinal(row, workload, KubeRow.Count(task.Slot - 1))
+                    : row;
+            }
+        }
+    }
+
+    private static KubeRow WithOrdinal(KubeRow row, KubeWorkload workload, string ordinal) => row with
+    {
+        Name = row.Name with { Name = $"{workload.Service.Spec.Name}-{ordinal}" },
+        Alias = $"{workload.Alias}-{ordinal}",
+        TaskName = row.Name.Name,
+    };
+
+    private static bool HasEnded(TaskDto task) =>
+        task.Status.State is "complete" or "shutdown" or "failed" or "rejected" or "remove" or "orphaned";
+
+    private static bool IsResult(TaskDto task) =>
+        task.DesiredState != "remove" && task.Status.State is "complete" or "failed" or "rejected";
+
+    private static KubeRow Row(KubeWorkload workload, TaskDto task, string name, string? host, bool hasFailed)
+    {
+        var containers = ContainersOf(workload.Service.Spec, task.Spec).ToList();
+        var others = task.Status.Containers ?? [];
+        var ready = IsReady(task) ? containers.Count
+            : task.Status.State is "starting" or "running"
+                ? others.Count(one => one is { Kind: PodContainerDto.Sidecar, Ready: true })
+                : 0;
+        var failures = long.TryParse(
+            task.Labels?.GetValueOrDefault(LabelNames.RestartFailures), CultureInfo.InvariantCulture, out var count)
+            ? count
+            : 0;
+        var address = (task.NetworksAttachments ?? []).OrderBy(one => one.Network.Spec.Name == "ingress")
+            .SelectMany(one => one.Addresses ?? []).FirstOrDefault()?.Split('/')[0];
+        return new KubeRow(new KubeName(KubeKind.Pod, name), task.Id, task.CreatedAt)
+        {
+            Alias = workload.Name.Kind == KubeKind.Pod && !name.EndsWith(task.Id, StringComparison.Ordinal)
+                ? workload.Alias
+                : null,
+            Labels = task.Spec.ContainerSpec?.Labels,
+            Cells =
+            [
+                ("READY", $"{KubeRow.Count(ready)}/{KubeRow.Count(containers.Count)}"),
+                ("STATUS", StatusOf(task, hasFailed && failures > 0)),
+                ("RESTARTS", KubeRow.Count(failures + others.Sum(one => one.Restarts))),
+            ],
+            WideCells = [("IP", address ?? KubeRow.None), ("NODE", host ?? KubeRow.None)],
+            Problem = IsWanted(task) || HasEnded(task) ? task.Status.Err : null,
+            Spec = new() { ["nodeName"] = host, ["containers"] = ToJson(containers) },
+            Status = new()
+            {
+                ["phase"] = task.Status.State switch
+                {
+                    "running" => "Running",
+                    "starting" when InitProgress(task) is null => "Running",
+                    "complete" => "Succeeded",
+                    _ => HasEnded(task) ? "Failed" : "Pending",
+                },
+                ["podIP"] = address,
+                ["conditions"] = new JsonArray(
+                    new JsonObject { ["type"] = "Ready", ["status"] = IsReady(task) ? "True" : "False" }),
+            },
+        };
+    }
+
+    private static string StatusOf(TaskDto task, bool followsFailure) => task.Status.State switch
+    {
+        "complete" => "Completed",
+        _ when HasEnded(task) => "Error",
+        _ when !IsWanted(task) => "Terminating",
+        "new" or "allocated" or "pending" => "Pending",
+        _ when task.Status.Err?.StartsWith("restarting: ", StringComparison.Ordinal) == true => "CrashLoopBackOff",
+        "running" => "Running",
+        "starting" => InitProgress(task) ?? "Running",
+        _ when followsFailure && task.DesiredState == "ready" => "CrashLoopBackOff",
+        _ => "ContainerCreating",
+    };
+
+    /// <returns>null once all init containers have succeeded</returns>
+    private static string? InitProgress(TaskDto task)
+    {
+        var total = task.Spec.Pod?.Containers?.Count(one => one.Kind == PodContainerDto.Init) ?? 0;
+        var done = task.Status.Containers?.Count(one => one is { Kind: PodContainerDto.Init, ExitCode: 0 }) ?? 0;
+        return done < total ? $"Init:{KubeRow.Count(done)}/{KubeRow.Count(total)}" : null;
+    }
+}

@@ -1,0 +1,189 @@
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Specs;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+internal static class RolloutCommands
+{
+    private const string ToRevision = "--to-revision";
+    private const string Targets = "KIND NAME... | KIND/NAME...";
+
+    public static CliCommand BuildStatus() => new(
+        "rollout status", "Wait until all pods of a workload are up to date and ready.",
+        (run, ct) => EachAsync(run, workload => StatusAsync(run, workload, ct), acceptsKind: false, ct))
+    {
+        Examples = ["swarmnet rollout status deployment/web", "swarmnet rollout status --timeout 5m statefulset db"],
+        Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Flags = [Flag.Text("--timeout", "Maximum time to wait (0: no limit); exit code 6 on timeout", "duration")],
+    };
+
+    public static CliCommand BuildUndo() => new(
+        "rollout undo", "Restore an earlier pod template of a workload. Replicas, ports and domains stay as they are.",
+        (run, ct) => EachAsync(run, workload => UndoAsync(run, workload, ct), acceptsKind: false, ct))
+    {
+        Examples = ["swarmnet rollout undo deployment/web", "swarmnet rollout undo --to-revision 3 deployment web"],
+        Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Flags = [Flag.Text(ToRevision, "Revision from swarmnet rollout history (default: the previous one)", "number")],
+    };
+
+    public static CliCommand BuildRestart() => new(
+        "rollout restart", "Replace all pods of a workload through a rolling update.",
+        (run, ct) => EachAsync(run, workload => RestartAsync(run, workload, ct), acceptsKind: true, ct))
+    {
+        Examples = ["swarmnet rollout restart deployment/web", "swarmnet rollout restart -n shop deployment"],
+        Usage = "KIND [NAME...] | KIND/NAME...", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+    };
+
+    public static CliCommand BuildHistory() => new(
+        "rollout history", "List the stored revisions of a workload and the changes in each.",
+        (run, ct) => EachAsync(run, workload => HistoryAsync(run, workload, ct), acceptsKind: false, ct))
+    {
+        Examples = ["swarmnet rollout history deployment/web"],
+        Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+    };
+
+    /// <summary>Finds all workloads first, so that a misspelt name changes nothing.</summary>
+    /// <param name="acceptsKind">a kind without a name stands for all its workloads</param>
+    private static async Task<int> EachAsync(
+        Invocation run, Func<KubeWorkload, Task<int>> act, bool acceptsKind, CancellationToken ct)
+    {
+        var names = KubeName.Parse(run.Arguments);
+        if (names.Count == 0 && !acceptsKind)
+            throw CliException.Usage("a name must follow the kind", null, $"Write it like {run.Arguments[0]}/web.");
+        var kinds = (names.Count > 0 ? names.Select(name => name.Kind)
+            : run.Arguments[0].Split(',').Select(KubeKind.Parse)).ToList();
+        if (kinds.Find(kind => kind.Name is not ("Deployment" or "StatefulSet" or "DaemonSet")) is { } other)
+            throw CliException.Usage($"{other.Plural} have no rollouts: use a deployment, statefulset or daemonset");
+        var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
+        var workloads = (names.Count > 0 ? names.Select(name => KubeWorkload.Find(services, name)).Distinct()
+            : services.Select(service => new KubeWorkload(service)).Where(one => kinds.Contains(one.Name.Kind))
+                .OrderBy(one => one.Name.Name, StringComparer.Ordinal)).ToList();
+        if (workloads.Count == 0)
+            run.Error.WriteLine("No resources found");
+        foreach (var workload in workloads)
+            if (await act(workload) is not ExitCode.Ok and var exitCode)
+                return exitCode;
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> StatusAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    {
+        var timeout = ConvergenceOptions.Timeout(run);
+        var watcher = new ConvergenceWatcher(run, ProgressPrinter.For(run.Context));
+        var exitCode = await watcher.WatchAsync(
+            workload.Service.Id, isRollback: false, timeout == TimeSpan.Zero ? null : timeout, ct);
+        if (exitCode != ExitCode.Ok)
+            return exitCode;
+        var name = $"{workload.Name.Kind.Singular} \"{workload.Name.Name}\"";
+        // The watcher also returns when an update pauses after its canaries.
+        if (watcher.LastSeen is { UpdateState: "paused" } paused)
+            throw new CliException(ExitCode.NotConverged, $"the rollout of {name} is paused: {paused.UpdateMessage}");
+        run.Out.WriteLine($"{name} successfully rolled out");
+        await run.Out.FlushAsync(ct);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>An update, because the managers' rollback would also restore replicas, ports and domains.</summary>
+    private static async Task<int> UndoAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    {
+        var service = workload.Service;
+        var earlier = run.Count(ToRevision) is > 0 and var number
+            ? await run.Api.GetRevisionSpecAsync(service.Id, number, ct) ?? throw new CliException(
+                ExitCode.NotFound, $"{workload.Name} has no stored revision {Invariantly.Text(number)}", null,
+                $"See: swarmnet rollout history {workload.Name}")
+            : await PreviousAsync(run, service, ct)
+                ?? throw new CliException(ExitCode.Failed, $"{workload.Name} has no earlier pod template");
+        var isSame = HaveSamePods(earlier, service.Spec);
+        if (!isSame)
+        {
+            var spec = FileIds.Fill(
+                WithPodsOf(earlier, service.Spec),
+                await CurrentIdsAsync(run, TaskFileClient.Secret, [.. earlier.SecretNames()], ct),
+                await CurrentIdsAsync(run, TaskFileClient.Config, [.. earlier.ConfigNames()], ct));
+            await ServiceUpdateCalls.UpdateAsync(run, service with { Spec = spec }, rollback: false, auth: null, ct);
+        }
+        run.Out.WriteLine(isSame
+            ? $"{workload.Name} skipped rollback (current template already matches that revision)"
+            : $"{workload.Name} rolled back");
+        return ExitCode.Ok;
+    }
+
+    /// <summary>The ids in a revision may be those of versions that have since been rotated.</summary>
+    private static async Task<Dictionary<string, string>> CurrentIdsAsync(
+        Invocation run, ArgumentKind kind, List<string> names, CancellationToken ct)
+    {
+        var files = names.Count == 0 ? [] : await run.Api.ListFilesAsync(kind, null, ct);
+        return names.ToDictionary(name => name, name => files.FirstOrDefault(file => file.Spec.Name == name)?.Id
+            ?? throw new CliException(
+                ExitCode.NotFound, $"that revision uses {kind.Word} {name}, which no longer exists", null,
+                $"Create it again, or choose another revision with {ToRevision}."), StringComparer.Ordinal);
+    }
+
+    /// <summary>Looks past revisions that changed only the replicas, ports, domains or versions of files.</summary>
+    private static async Task<ServiceSpecDto?> PreviousAsync(Invocation run, ServiceDto service, CancellationToken ct)
+    {
+        if (service.PreviousSpec is { } previous && !HaveSamePods(previous, service.Spec))
+            return previous;
+        foreach (var revision in (await run.Api.ListRevisionsAsync(service.Id, ct)).Reverse().Skip(1))
+            if (await run.Api.GetRevisionSpecAsync(service.Id, revision.Number, ct) is { } spec
+                && !HaveSamePods(spec, service.Spec))
+                return spec;
+        return null;
+    }
+
+    private static bool HaveSamePods(ServiceSpecDto earlier, ServiceSpecDto current) =>
+        SpecMerge.AreSame(WithoutIds(WithPodsOf(earlier, current)), WithoutIds(WithPodsOf(current, current)));
+
+    private static ServiceSpecDto WithoutIds(ServiceSpecDto spec) => FileIds.Fill(
+        spec, spec.SecretNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal),
+        spec.ConfigNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal));
+
+    private static ServiceSpecDto WithPodsOf(ServiceSpecDto earlier, ServiceSpecDto current) => current with
+    {
+        // An update without a pod would keep the stored one.
+        TaskTemplate = earlier.TaskTemplate! with { Pod = earlier.TaskTemplate.Pod ?? new PodDto() },
+        Labels = LabelsOf(current).Where(label => !IsOfPods(label.Key))
+            .Concat(LabelsOf(earlier).Where(label => IsOfPods(label.Key))).ToDictionary(StringComparer.Ordinal),
+    };
+
+    private static IReadOnlyDictionary<string, string> LabelsOf(ServiceSpecDto spec) =>
+        spec.Labels ?? ImmutableDictionary<string, string>.Empty;
+
+    private static bool IsOfPods(string label) => label == StackLabels.Image || label == ServiceOptions.Pull.Label
+        || ServiceOptions.Find(label) is { ReplacesTasks: true };
+
+    private static async Task<int> RestartAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    {
+        var spec = workload.Service.Spec;
+        var image = spec.Container().Image;
+        spec.Task().ForceUpdate++;
+        // People restart to get a tag's new image. A digest that the manifest gives stays.
+        if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written && written == ImageChoice.Tagged(image)
+            && written != image && !ImageFlags.NodesHaveIt(spec))
+            await ImageChoice.PinAsync(run, spec, isNamed: false, auth: null, image, ct);
+        await ServiceUpdateCalls.UpdateAsync(run, workload.Service, rollback: false, auth: null, ct);
+        run.Out.WriteLine($"{workload.Name} restarted");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> HistoryAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    {
+        var table = new TextTable();
+        table.Add("REVISION", "CHANGE-CAUSE");
+        foreach (var revision in await run.Api.ListRevisionsAsync(workload.Service.Id, ct))
+        {
+            var changes = (revision.Changes ?? []).Where(change => change.Field != $"Labels.{StackLabels.Image}");
+            var cause = string.Join("; ", changes.Select(SpecChanges.Line));
+            table.Add(Invariantly.Text(revision.Number), cause.Length > 0 ? cause : KubeRow.None);
+        }
+        run.Out.WriteLine(workload.Name);
+        table.WriteTo(run.Out);
+        return ExitCode.Ok;
+    }
+}

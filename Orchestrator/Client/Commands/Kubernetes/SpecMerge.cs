@@ -1,0 +1,68 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>
+/// A three-way merge of service specs. What both translations have in common is never copied into the live spec: it
+/// comes from a stored object, which a user with fewer permissions may have written. Pure.
+/// </summary>
+internal static class SpecMerge
+{
+    public static bool AreSame(ServiceSpecDto first, ServiceSpecDto second) =>
+        JsonNode.DeepEquals(ServiceClient.ToJson(first), ServiceClient.ToJson(second));
+
+    /// <summary>The live spec, with what differs between <paramref name="before"/> and <paramref name="after"/>.
+    /// </summary>
+    public static ServiceSpecDto Onto(ServiceSpecDto live, ServiceSpecDto before, ServiceSpecDto after) =>
+        ServiceClient.SpecFrom(
+            Merge("", ServiceClient.ToJson(live), ServiceClient.ToJson(before), ServiceClient.ToJson(after))!);
+
+    private static JsonNode? Merge(string field, JsonNode? live, JsonNode? before, JsonNode? after)
+    {
+        if (JsonNode.DeepEquals(before, after))
+            return live?.DeepClone();
+        return (after ?? before) switch
+        {
+            JsonObject => MergeFields(live as JsonObject ?? [], before, after as JsonObject),
+            JsonArray when KeyOf(field) is { } key => MergeItems(key, live, before, after),
+            _ => after?.DeepClone(),
+        };
+    }
+
+    private static JsonObject? MergeFields(JsonObject live, JsonNode? before, JsonObject? after)
+    {
+        var merged = new JsonObject();
+        foreach (var field in live.Concat(after ?? []).Select(pair => pair.Key).Distinct())
+            if (Merge(field, live[field], before?[field], after?[field]) is { } value)
+                merged[field] = value;
+        return merged.Count == 0 && after is null ? null : merged;
+    }
+
+    private static JsonArray? MergeItems(Func<JsonNode, string> key, JsonNode? live, JsonNode? before, JsonNode? after)
+    {
+        var (own, old, wanted) = (Items(live).ToLookup(key), Items(before).ToLookup(key), Items(after).ToLookup(key));
+        var merged = new JsonArray(
+        [
+            .. Items(live).Where(item => !old.Contains(key(item)) || wanted.Contains(key(item)))
+                .Select(item => Merge("", item, old[key(item)].FirstOrDefault(), wanted[key(item)].FirstOrDefault())),
+            .. Items(after).Where(item => !old.Contains(key(item)) && !own.Contains(key(item)))
+                .Select(item => item.DeepClone()),
+        ]);
+        return merged.Count == 0 && after is null ? null : merged;
+
+        static IEnumerable<JsonNode> Items(JsonNode? list) => (list as JsonArray ?? []).OfType<JsonNode>();
+    }
+
+    /// <returns>what identifies an item of the list; null if the list is replaced as a whole</returns>
+    private static Func<JsonNode, string>? KeyOf(string field) => field switch
+    {
+        nameof(PodDto.Containers) => item => $"{item["Name"]}",
+        nameof(ContainerSpecDto.Mounts) => item => $"{item["Target"]}",
+        nameof(ContainerSpecDto.Secrets) or nameof(ContainerSpecDto.Configs) =>
+            item => $"{item["File"]?["Name"]} {item["SecretName"] ?? item["ConfigName"]}",
+        nameof(EndpointSpecDto.Ports) =>
+            item => $"{item["PublishedPort"]}:{item["TargetPort"]}/{item["Protocol"]} {item["PublishMode"]}",
+        _ => null,
+    };
+}

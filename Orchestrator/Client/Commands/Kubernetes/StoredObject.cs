@@ -1,0 +1,61 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>An applied object. It is kept as a config, so that later commands can translate it again. Pure.</summary>
+/// <param name="Origin"><c>Kind/name</c></param>
+internal sealed record StoredObject(string Origin, TaskFileDto Config)
+{
+    private const int MaxReadableLength = 44;
+
+    /// <summary>Stands for the object in errors and warnings.</summary>
+    public ComposeFile Source => new($"applied:{Origin}", $"applied {Origin}", "");
+
+    public static IReadOnlyList<StoredObject> In(StackState state) =>
+    [
+        .. from config in state.Configs
+        let origin = config.Spec.Labels?.GetValueOrDefault(AppliedLabels.Origin)
+        where origin is not null && config.Spec.Name == NameOf(origin)
+        select new StoredObject(origin, config),
+    ];
+
+    /// <summary>The stack label makes <c>stack rm</c> forget the object with its services.</summary>
+    public static TaskFileSpecDto RequestFor(Manifest manifest)
+    {
+        var origin = KubeName.Of(manifest).Origin;
+        return new TaskFileSpecDto
+        {
+            Name = NameOf(origin),
+            Labels = new Dictionary<string, string>
+            {
+                [AppliedLabels.Origin] = origin, [StackLabels.Namespace] = StackNames.Applied,
+            },
+            Data = Encoding.UTF8.GetBytes(manifest.ToStoredText()),
+        };
+    }
+
+    public bool Has(TaskFileSpecDto request) =>
+        (Config.Spec.Data ?? default).Span.SequenceEqual((request.Data ?? default).Span);
+
+    /// <summary>The managers authorize a write by the label, so the content must be that object.</summary>
+    /// <exception cref="ComposeException">the config was changed by hand</exception>
+    public Manifest Read() =>
+        ManifestReader.Read([new ManifestFile(Source, (Config.Spec.Data ?? default).ToArray())]) is [var only]
+            && KubeName.Of(only).Origin == Origin
+            ? only
+            : throw new ComposeException([new(new(Source, 0), $"config {Config.Spec.Name} has other objects", true)]);
+
+    /// <summary>The hash keeps apart names that are too long or have characters that a config's name cannot.</summary>
+    private static string NameOf(string origin)
+    {
+        var readable = origin.Take(MaxReadableLength)
+            .Select(c => c == '/' ? '.' : char.IsAsciiLetterOrDigit(c) ? char.ToLowerInvariant(c) : '-');
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(origin)))[..10];
+        return $"{StackNames.Applied}.{string.Concat(readable)}.{hash}";
+    }
+}

@@ -1,0 +1,204 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+internal enum MembershipStep
+{
+    None,
+    Init,
+    JoinAsWorker,
+    JoinAsManager,
+    Promote,
+}
+
+/// <summary>What <c>machine add</c> does on one host, in the order of <see cref="Describe"/>.</summary>
+internal sealed record AddPlan(MembershipStep Membership)
+{
+    /// <summary>Null for a node of the cluster: only <c>machine upgrade</c> restarts those.</summary>
+    public Installation? Installation { get; init; }
+
+    public IReadOnlyList<string> Packages { get; init; } = [];
+
+    public bool StartsDocker { get; init; }
+
+    /// <summary>Null lets the daemon use its setting, or the address of its route to the managers.</summary>
+    public IPAddress? Advertise { get; init; }
+
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    public IEnumerable<string> Describe(MachineFacts facts) => new[]
+    {
+        Installation is { Copies: true } ? $"copy the binary to {facts.BinaryPath}" : null,
+        Packages.Count > 0 ? $"install the packages {string.Join(", ", Packages)}" : null,
+        StartsDocker ? "enable and start Docker" : null,
+        Installation?.Unit is not null ? $"write {facts.UnitPath}" : null,
+        Installation is not null ? "enable and start the swarmnet service" : null,
+        Membership switch
+        {
+            MembershipStep.None => null,
+            MembershipStep.Init => $"create a cluster at {Advertise?.ToString() ?? "the configured address"}",
+            MembershipStep.JoinAsWorker => "join as a worker",
+            MembershipStep.JoinAsManager => "join as a manager",
+            MembershipStep.Promote => "promote the node to a manager",
+        },
+    }.OfType<string>();
+}
+
+/// <summary>Checks the hosts of one <c>machine add</c>, and decides their steps. Pure.</summary>
+/// <param name="nodes">of the cluster; empty if it does not exist yet</param>
+/// <param name="advertise">an address, a subnet or an interface</param>
+internal sealed class AddPlanner(
+    IReadOnlyList<NodeDto> nodes, IReadOnlyList<MachineBinary> binaries, bool asManagers, string? advertise)
+{
+    private const long MinFreeBytes = 2L << 30;
+    private const int MaxClockSeconds = 300;
+    private const int WarnClockSeconds = 10;
+
+    private static readonly Version NetworkKernel = new(5, 16);
+
+    private readonly Dictionary<string, string> _plannedNames = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<IPAddress, string> _plannedAddresses = [];
+
+    /// <param name="name">the host as the user named it</param>
+    /// <param name="info">null if no daemon responds</param>
+    /// <param name="founds">the host creates the cluster</param>
+    /// <exception cref="CliException">all reasons why the host cannot be added</exception>
+    public AddPlan Plan(string name, MachineFacts facts, InfoDto? info, bool founds)
+    {
+        if (info is { Swarm.LocalNodeState: not "inactive" })
+            return OfMember(facts, info.Swarm);
+        List<string> problems = [], warnings = [];
+        var step = founds ? MembershipStep.Init
+            : asManagers ? MembershipStep.JoinAsManager
+            : MembershipStep.JoinAsWorker;
+        if (info is null && facts.Has("membership"))
+            problems.Add("The host has the state of a cluster in /var/lib/swarmnet, but no daemon responds. "
+                + "Start it with \"systemctl start swarmnet\", or delete the state.");
+        if (info is not null && facts.RunningDigest.Length == 0)
+            problems.Add("A daemon runs outside the systemd service. Stop it first.");
+        var installation = Installation.Plan(facts, binaries, problems);
+        if (installation?.Warning is { } warning)
+            warnings.Add(warning);
+        var packages = PackagesOf(facts, problems, warnings);
+        CheckSystem(facts, problems, warnings);
+        if (step != MembershipStep.JoinAsWorker && facts.Has("cluster-port") && !facts.Has("listen-addr"))
+            problems.Add("TCP port 2377 is in use, perhaps by Docker's swarm mode. Free it, or set \"listen-addr\" in "
+                + "/etc/swarmnet/swarmnet.json.");
+        // On a manager, the setting would replace another address at the next start.
+        var isConfigured = step != MembershipStep.JoinAsWorker && facts.Has("advertise-addr");
+        if (isConfigured && advertise is not null)
+            warnings.Add("the daemon's own advertise-addr setting applies instead of --advertise-addr");
+        var address = !isConfigured && (founds || advertise is not null) ? AddressOf(facts, problems) : null;
+        if (address is not null && HolderOf(address) is { } holder)
+            problems.Add($"{holder} has the same address, {address}. Choose another with --advertise-addr SUBNET.");
+        var hostname = info?.Name is { Length: > 0 } configured ? configured : facts.Hostname;
+        if (_plannedNames.TryGetValue(hostname, out var other))
+            problems.Add($"{other} has the same host name, {hostname}. Rename one: hostnamectl set-hostname NAME");
+        else if (nodes.FirstOrDefault(node =>
+            hostname.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)) is { } namesake)
+            problems.Add($"The cluster has a node named {hostname}. Rename this host with \"hostnamectl set-hostname "
+                + $"NAME\", or remove that node if this host replaces it: swarmnet node rm {namesake.Id}");
+        Installation.Require(problems);
+        _plannedNames[hostname] = name;
+        if (address is not null)
+            _plannedAddresses[address] = name;
+        return new AddPlan(step)
+        {
+            Installation = installation,
+            Packages = packages,
+            StartsDocker = !facts.Has("docker-service") && (facts.Has("dockerd") || !facts.Has("docker-socket")),
+            Advertise = address,
+            Warnings = warnings,
+        };
+    }
+
+    private string? HolderOf(IPAddress address) => _plannedAddresses.GetValueOrDefault(address)
+        ?? nodes.Where(node => node.Status.State == "ready" && node.Status.Addr == address.ToString())
+            .Select(NameSearch.NameOf).FirstOrDefault();
+
+    private AddPlan OfMember(MachineFacts facts, SwarmInfoDto own)
+    {
+        if (own.LocalNodeState == "locked")
+            throw new CliException(
+                ExitCode.Conflict, "the host is a locked manager", null, "Run \"swarmnet unlock\" on it.");
+        var node = nodes.FirstOrDefault(node => node.Id == own.NodeId) ?? throw new CliException(
+            ExitCode.Conflict, "the host is a node of another cluster and was not changed",
+            $"its managers: {string.Join(", ", (own.RemoteManagers ?? []).Select(manager => manager.Addr))}",
+            "To move it, run \"swarmnet leave\" on it first.");
+        return new AddPlan(asManagers && node.Spec.Role != "manager" ? MembershipStep.Promote : MembershipStep.None)
+        {
+            Warnings = binaries.Any(binary => binary.Digest == facts.RunningDigest)
+                ? []
+                : ["the node runs another build; to replace it: swarmnet machine upgrade"],
+        };
+    }
+
+    private static List<string> PackagesOf(MachineFacts facts, List<string> problems, List<string> warnings)
+    {
+        var needsDocker = !facts.Has("dockerd") && !facts.Has("docker-socket");
+        List<string> packages =
+        [
+            .. needsDocker ? ["docker.io"] : Array.Empty<string>(),
+            .. Missing("nft", "nftables"), .. Missing("ip", "iproute2"), .. Missing("conntrack", "conntrack"),
+        ];
+        if (!facts.Has("apt-get"))
+        {
+            if (packages.Count > 0)
+                problems.Add($"Packages are installed only with apt, which {facts.Distribution} does not have. "
+                    + $"Install the equivalents of these first: {string.Join(", ", packages)}");
+            if (!facts.Has("wg"))
+                warnings.Add("overlay traffic is not encrypted without wireguard-tools");
+            return [];
+        }
+        packages.AddRange(Missing("wg", "wireguard-tools"));
+        packages.AddRange(Missing("update-ca-certificates", "ca-certificates"));
+        // Only recommended by docker.io, but on such a kernel no container starts without it.
+        if (needsDocker && facts.Has("apparmor"))
+            packages.AddRange(Missing("apparmor_parser", "apparmor"));
+        if (packages.Count > 0 && facts.Dpkg == "interrupted")
+            problems.Add("An earlier package installation was interrupted. Run: dpkg --configure -a");
+        if (packages.Count > 0 && facts.Dpkg == "locked")
+            warnings.Add("another package manager is running; the installation waits up to 5 minutes for it");
+        return packages;
+
+        string[] Missing(string program, string package) => facts.Has(program) ? [] : [package];
+    }
+
+    private static void CheckSystem(MachineFacts facts, List<string> problems, List<string> warnings)
+    {
+        if (facts.FreeForData is { } free && free < MinFreeBytes)
+            problems.Add($"/var/lib needs {Amounts.OfBytes(MinFreeBytes)} of disk space, but only "
+                + $"{Amounts.OfBytes(free)} is free.");
+        var (seconds, direction) = (Math.Abs(facts.ClockAhead ?? 0), facts.ClockAhead > 0 ? "ahead of" : "behind");
+        if (seconds > MaxClockSeconds)
+            problems.Add($"The host's clock is {seconds} s {direction} this computer's. Synchronize both with NTP.");
+        else if (seconds > WarnClockSeconds)
+            warnings.Add($"the host's clock is {seconds} s {direction} this computer's");
+        if (facts.Kernel is { } kernel && kernel < NetworkKernel)
+            warnings.Add($"networks and the routing mesh need Linux {NetworkKernel} or later, not {kernel}");
+    }
+
+    private IPAddress? AddressOf(MachineFacts facts, List<string> problems)
+    {
+        var matching = facts.Addresses.Where(Matches).ToList();
+        var candidates = matching.Where(own => own.Address.AddressFamily == AddressFamily.InterNetwork).ToList();
+        if ((candidates.Count > 0 ? candidates : matching) is [var only])
+            return only.Address;
+        var all = string.Join(", ", facts.Addresses.Select(own => own.ToString()).DefaultIfEmpty("none"));
+        problems.Add($"The host has {(matching.Count == 0 ? "no address" : "several addresses")}"
+            + (advertise is null ? "" : $" for {advertise}")
+            + $". Choose one with --advertise-addr SUBNET. Its addresses: {all}");
+        return null;
+    }
+
+    private bool Matches(MachineAddress own) => advertise switch
+    {
+        null => !own.Interface.StartsWith("docker", StringComparison.Ordinal)
+            && !own.Interface.StartsWith("br-", StringComparison.Ordinal)
+            && !own.Interface.StartsWith("veth", StringComparison.Ordinal),
+        _ when IPNetwork.TryParse(advertise, out var subnet) => subnet.Contains(own.Address),
+        _ when IPAddress.TryParse(advertise, out var address) => address.Equals(own.Address),
+        _ => own.Interface == advertise,
+    };
+}

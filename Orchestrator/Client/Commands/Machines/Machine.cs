@@ -1,0 +1,126 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Info;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>One host of a <c>machine</c> command: its connection, what was found there, and its failure.</summary>
+/// <param name="report">prints a line of progress</param>
+internal sealed class Machine(SshAddress address, CliContext context, Action<string> report) : IDisposable
+{
+    private const string VersionPrefix = "Client: swarmnet ";
+
+    /// <summary>Longer than the host script's limit, because a cancelled request would end the session.</summary>
+    private static readonly TimeSpan RequestLimit = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private MachineShell? _shell;
+    private MachineApiHandler? _handler;
+    private ApiClient? _api;
+
+    public SshAddress Address => address;
+
+    public string Name { get; } = address.Destination;
+
+    public CliException? Failure { get; set; }
+
+    public MachineFacts Facts { get; private set; } = new("", default);
+
+    /// <summary>As the daemon responded before any change; null if it did not.</summary>
+    public InfoDto? Info { get; private set; }
+
+    /// <summary>The host belongs to a cluster, even if its daemon is locked or stopped.</summary>
+    public bool IsMember => Info is null ? Facts.Has("membership") : Info.Swarm.LocalNodeState != "inactive";
+
+    public MachineShell Shell => _shell ?? throw new InvalidOperationException("not connected");
+
+    public ApiClient Api => _api ?? throw new InvalidOperationException("not connected");
+
+    public void Report(string progress) => report($"{Name}: {progress}");
+
+    public async Task ConnectAsync(CancellationToken ct)
+    {
+        Report("connecting");
+        _shell = new MachineShell(context.StartSsh(address.ShellArguments), context.Clock);
+        _handler = new MachineApiHandler(_shell);
+        _api = new ApiClient(ApiAddress.Through(address, _handler), context.Clock) { Timeout = RequestLimit };
+        await _shell.OpenAsync(ct);
+    }
+
+    /// <param name="locks">keeps other commands away from the host until this one ends</param>
+    public async Task InspectAsync(bool locks, CancellationToken ct)
+    {
+        await Shell.DefineAsync($"socket={MachineShell.Quote(address.SocketPath ?? "")}\n{MachineFiles.Script}", ct);
+        // Without systemd, the checks have a better message.
+        if (locks && !await Shell.DefineAsync("[ ! -d /run/systemd/system ] || lock", ct))
+            throw new CliException(
+                ExitCode.Conflict, "another machine command is using this host, or the host is named twice");
+        Facts = new MachineFacts(await Shell.RunAsync("inspect the host", ["facts"], ct), context.Clock.GetUtcNow());
+        if (Facts.BinaryDigest.Length == 0)
+            return;
+        try
+        {
+            Info = await Api.GetInfoAsync(ct);
+        }
+        catch (CliException) when (Facts.RunningDigest.Length == 0)
+        {
+            // The service is stopped.
+        }
+    }
+
+    /// <summary>Copies the executable next to its destination, and runs it once.</summary>
+    /// <returns>its version</returns>
+    public async Task<string> StageAsync(MachineBinary binary, CancellationToken ct)
+    {
+        Report($"copying the binary ({Amounts.OfBytes(binary.Content.Length)})");
+        var length = binary.Content.Length.ToString(CultureInfo.InvariantCulture);
+        await Shell.SendAsync("copy the binary", ["receive", length, binary.Digest], binary.Content, ct);
+        var output = await Shell.RunAsync("run the binary", ["staged_version"], ct);
+        return output.Split('\n').FirstOrDefault(line => line.StartsWith(VersionPrefix, StringComparison.Ordinal))
+            ?[VersionPrefix.Length..]
+            ?? throw new CliException(
+                ExitCode.Failed, "the binary is not swarmnet, or does not run on this host",
+                MachineShell.Excerpt(output));
+    }
+
+    /// <summary>Puts the staged executable and the unit in place. The daemon keeps running.</summary>
+    public async Task InstallAsync(Installation installation, CancellationToken ct)
+    {
+        if (installation.Copies)
+            await Shell.RunAsync("install the binary", ["replace_binary"], ct);
+        if (installation.Unit is { } unit)
+            await Shell.RunAsync("write the unit", ["write_unit", unit], ct);
+    }
+
+    /// <summary>Waits until <paramref name="problem"/> returns null. A failed request counts as a problem.</summary>
+    /// <param name="goal">completes "did not …"</param>
+    public async Task WaitAsync(string goal, TimeSpan limit, Func<Task<string?>> problem, CancellationToken ct)
+    {
+        string? last = null;
+        var poller = new Poller(context.Clock, PollInterval) { Limit = limit };
+        if (!await poller.UntilAsync(async () => (last = await ProblemAsync()) is null, ct))
+            throw new CliException(
+                ExitCode.NotConverged, $"the node did not {goal} within {DurationSyntax.Format(limit.Ticks * 100)}",
+                last, "See \"journalctl -u swarmnet\" and \"swarmnet doctor\" on the host.");
+
+        async Task<string?> ProblemAsync()
+        {
+            try
+            {
+                return await problem();
+            }
+            catch (CliException e)
+            {
+                return $"{e.Message}\n{e.Where}".TrimEnd();
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        _api?.Dispose();
+        _handler?.Dispose();
+        _shell?.Dispose();
+    }
+}

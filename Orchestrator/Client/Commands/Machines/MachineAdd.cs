@@ -1,0 +1,196 @@
+using System.Net;
+using Orchestrator.Client.Commands.Clustering;
+using Orchestrator.Client.Commands.Info;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>Carries out the plans of <see cref="AddPlanner"/>.</summary>
+internal sealed class MachineAdd(Invocation run, MachineGroup group)
+{
+    private const string NewCluster = "--new-cluster";
+    private const string NoContext = "--no-context";
+    private const string Advertise = "--advertise-addr";
+
+    private static readonly TimeSpan PackageLimit = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan ReadyLimit = TimeSpan.FromMinutes(2);
+
+    private readonly Dictionary<Machine, AddPlan> _plans = [];
+    private readonly MachineRecords _records = new(run.Context);
+
+    public static CliCommand Build() => new(
+        "machine add",
+        "Install Docker and swarmnet on hosts through ssh, and join them to the selected cluster. "
+        + "Without a cluster, the first host creates one.",
+        RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet machine add root@host1 root@host2",
+            "swarmnet machine add --manager admin@host3 admin@host4:2222",
+            "swarmnet machine add --new-cluster staging --advertise-addr 10.0.1.0/24 stage1 stage2",
+        ],
+        Usage = "[USER@]HOST[:PORT]...", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Flags =
+        [
+            Flag.Switch("--manager", "Add the hosts as managers, and promote those that are workers"),
+            Flag.Text(NewCluster, "Create a cluster with a context of this name, whatever is selected", "name"),
+            Flag.Switch(NoContext, "Create no context, and give the ssh account no access to the daemon"),
+            Flag.Text(Advertise, "Subnet, interface or IP address that selects each host's cluster address", "subnet"),
+            MachineCommands.BinaryFlag(), .. MachineCommands.CommonFlags(),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        if (run.Has(NewCluster) && (run.IsOn(NoContext) || (run.Globals.Context ?? run.Globals.Host) is not null))
+            throw CliException.Usage($"{NewCluster} cannot be combined with {NoContext}, --context or --host");
+        if (run.Text(Advertise) is { } text && text.Contains('/', StringComparison.Ordinal)
+            && !IPNetwork.TryParse(text, out _))
+            throw CliException.Usage($"{Advertise} {text} is not a valid subnet, such as 10.0.1.0/24");
+        using var group = new MachineGroup(run, run.Arguments.Select(MachineCommands.ParseHost));
+        await new MachineAdd(run, group).AddAsync(MachineBinary.Load(run), ct);
+        group.ThrowIfFailed("Fix the errors above and run the same command again; finished steps are skipped.");
+        return ExitCode.Ok;
+    }
+
+    private async Task AddAsync(IReadOnlyList<MachineBinary> binaries, CancellationToken ct)
+    {
+        var selected = run.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(run, ct);
+        await group.ConnectAsync(ct);
+        var manager = selected is not null ? null : group.All.Take(run.Has(NewCluster) ? 1 : group.All.Count)
+            .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
+        // Never a later host: if the first is only unreachable, that would create a second cluster.
+        var founder = selected is null && manager is null ? group.All[0] : null;
+        if (founder is not null && !run.Has(NewCluster)
+            && group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
+            throw new CliException(
+                ExitCode.Conflict, $"{member.Name} belongs to a cluster, but none of its managers can be used", null,
+                "Select that cluster's context, or name one of its running, unlocked managers. To create a second "
+                + $"cluster, add {NewCluster} NAME.");
+        var nodes = founder is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
+        var planner = new AddPlanner(nodes, binaries, run.IsOn("--manager"), run.Text(Advertise));
+        foreach (var machine in group.All)
+            group.Try(machine, () => Plan(planner, machine, machine == founder));
+        if (founder?.Failure is not null)
+            group.ThrowIfFailed("Nothing was changed, because the first host must create the cluster.");
+        manager ??= founder;
+        var cluster = selected ?? manager!.Api;
+        if (founder is null && _plans.Values.Any(plan => plan.Installation is not null))
+            await cluster.GetSwarmAsync(ct); // without permission to read the join tokens, no host is changed
+        var context = manager is null || run.IsOn(NoContext)
+            ? null
+            : new MachineContext(run, manager, run.Text(NewCluster));
+        // A repeated command finds its context, or was interrupted before a second host joined.
+        if (run.Has(NewCluster) && nodes.Count > 1 && context is { Exists: false })
+            throw new CliException(
+                ExitCode.Conflict, $"{manager!.Name} is a manager of an existing cluster; nothing was changed", null,
+                $"Name another host first, or omit {NewCluster} to add the hosts to that cluster.");
+        if (group.IsDryRun)
+        {
+            foreach (var machine in group.Working)
+                foreach (var step in _plans[machine].Describe(machine.Facts)
+                    .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"))
+                    run.Out.WriteLine($"{machine.Name}: {step}");
+            return;
+        }
+        await group.InParallelAsync(group.All, machine => PrepareAsync(machine, _plans[machine], ct), ct);
+        if (manager is not null)
+        {
+            await group.TryAsync(manager, () => EnterAsync(manager, cluster, ct));
+            if (founder?.Failure is not null)
+                group.ThrowIfFailed("No host has joined, because the first one did not create the cluster. "
+                    + "Fix the error above and run the same command again.");
+            if (context is not null)
+                await group.TryAsync(manager, () => context.CreateAsync(ct));
+        }
+        // The Raft group grows by one member at a time, and each must vote before the next one counts.
+        var others = group.Working.Where(machine => machine != manager).ToLookup(machine =>
+            _plans[machine].Membership is MembershipStep.JoinAsManager or MembershipStep.Promote);
+        foreach (var machine in others[true])
+            await group.TryAsync(machine, () => EnterAsync(machine, cluster, ct));
+        await group.InParallelAsync(others[false], machine => EnterAsync(machine, cluster, ct), ct);
+    }
+
+    private void Plan(AddPlanner planner, Machine machine, bool founds)
+    {
+        var plan = _plans[machine] = planner.Plan(machine.Name, machine.Facts, machine.Info, founds);
+        foreach (var warning in plan.Warnings)
+            machine.Report($"warning: {warning}");
+    }
+
+    private static async Task PrepareAsync(Machine machine, AddPlan plan, CancellationToken ct)
+    {
+        if (plan.Installation is not { } installation)
+            return;
+        if (installation.Copies)
+            await machine.StageAsync(installation.Binary, ct);
+        if (plan.Packages.Count > 0)
+        {
+            machine.Report($"installing {string.Join(", ", plan.Packages)}");
+            await machine.Shell.RunAsync(
+                "install the packages", ["install_packages", .. plan.Packages], ct, PackageLimit);
+        }
+        // Before the join: a node that finds no engine then runs its tasks as processes for good.
+        if (plan.StartsDocker)
+            await machine.Shell.RunAsync("start Docker", ["start_docker"], ct);
+        await machine.InstallAsync(installation, ct);
+        await machine.Shell.RunAsync("enable the service", ["enable_service"], ct);
+        // Also a running daemon: it has no tasks yet, and reads its settings and looks for WireGuard only at its start.
+        machine.Report("starting the service");
+        await machine.Shell.RunAsync("start the service", ["restart_service"], ct);
+    }
+
+    private async Task EnterAsync(Machine machine, ApiClient cluster, CancellationToken ct)
+    {
+        var plan = _plans[machine];
+        await ChangeMembershipAsync(machine, plan, cluster, ct);
+        var id = (await machine.Api.GetInfoAsync(ct)).Swarm.NodeId;
+        _records.Save(id, machine.Address);
+        NodeDto? node = null;
+        await machine.WaitAsync("become ready", ReadyLimit, async () => NodeHealth.ProblemOf(
+            node = await NodeHealth.FindAsync(cluster, id, ct), (await machine.Api.GetInfoAsync(ct)).Swarm), ct);
+        if (plan.Installation is not null && MachineCommands.Label(node!, LabelNames.Runtime) == "process")
+            machine.Report("warning: the node runs tasks as processes and not in Docker; see: journalctl -u swarmnet");
+        if (MachineCommands.Label(node!, LabelNames.NetworkError) is { } error)
+            machine.Report($"warning: the node cannot provide networks: {error}");
+        machine.Report(
+            $"{(plan.Membership == MembershipStep.None ? "already" : "ready as")} {node!.Spec.Role} "
+            + NameSearch.NameOf(node));
+    }
+
+    private static async Task ChangeMembershipAsync(
+        Machine machine, AddPlan plan, ApiClient cluster, CancellationToken ct)
+    {
+        var address = plan.Advertise?.ToString();
+        switch (plan.Membership)
+        {
+            case MembershipStep.Init:
+                machine.Report($"creating a cluster at {address ?? "the configured address"}");
+                await machine.Api.InitSwarmAsync(new SwarmInitDto { AdvertiseAddr = address, Spec = new() }, ct);
+                break;
+            case MembershipStep.Promote:
+                machine.Report("promoting the node");
+                var node = await cluster.GetNodeAsync(machine.Info!.Swarm.NodeId, ct);
+                await cluster.UpdateNodeAsync(node, node.Spec with { Role = "manager" }, force: false, ct);
+                break;
+            case MembershipStep.JoinAsWorker or MembershipStep.JoinAsManager:
+                var tokens = (await cluster.GetSwarmAsync(ct)).JoinTokens;
+                string[] managers =
+                [
+                    .. (await cluster.ListNodesAsync(null, ct)).Select(other => other.ManagerStatus)
+                        .Where(status => status?.Reachability == "reachable").Select(status => status!.Addr!),
+                ];
+                machine.Report($"joining through {string.Join(", ", managers)}");
+                await machine.Api.JoinSwarmAsync(new SwarmJoinDto
+                {
+                    AdvertiseAddr = address,
+                    RemoteAddrs = managers,
+                    JoinToken = plan.Membership == MembershipStep.JoinAsManager ? tokens?.Manager : tokens?.Worker,
+                }, ct);
+                break;
+        }
+    }
+}

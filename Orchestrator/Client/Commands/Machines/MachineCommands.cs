@@ -1,0 +1,112 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Info;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>The command group, its list, and how its commands find their cluster and hosts.</summary>
+internal static class MachineCommands
+{
+    private const string IgnoreCluster = "To use only the hosts that you name: swarmnet --context default machine …";
+
+    public static CommandEntry Entry => new("machine", "Install and upgrade hosts through ssh", CommandTopic.Cluster)
+    {
+        Children =
+        [
+            new("add", "Install swarmnet on hosts and join them") { Build = MachineAdd.Build },
+            new("ls", "List the nodes with their ssh destinations") { Aliases = ["list"], Build = BuildList },
+            new("rm", "Drain hosts and remove them") { Aliases = ["remove"], Build = MachineRemove.Build },
+            new("upgrade", "Upgrade hosts one at a time") { Build = MachineUpgrade.Build },
+        ],
+    };
+
+    public static Option[] CommonFlags() =>
+    [
+        Flag.Switch(MachineGroup.DryRunFlag, "Check the hosts and print the steps without changing anything"),
+        Flag.Text(MachineGroup.PasswordFlag, "Read the sudo password from this file (- for standard input)", "file"),
+    ];
+
+    public static Option BinaryFlag() => Flag.List(
+        MachineBinary.FlagName, "Executable to install, one for each architecture (default: this program)", "file");
+
+    public static SshAddress ParseHost(string text)
+    {
+        try
+        {
+            return SshAddress.ParseDestination(text);
+        }
+        catch (FormatException)
+        {
+            // The text is not repeated, because it may hold a password.
+            throw CliException.Usage(
+                "a host is not valid: use [USER@]HOST[:PORT] with letters, digits and . _ - only", null,
+                "A name cannot start with a dash. Put an IPv6 address in brackets, and options in ~/.ssh/config.");
+        }
+    }
+
+    /// <summary>The recorded destination of the node with this name or ID, or else the text as a destination.</summary>
+    public static SshAddress Resolve(string text, IReadOnlyList<NodeDto> nodes, MachineRecords records) =>
+        (NodeNamed(text, nodes) is { } node ? records.Find(node.Id) : null) ?? ParseHost(text);
+
+    public static NodeDto? NodeNamed(string text, IReadOnlyList<NodeDto> nodes) =>
+        nodes.Where(node => node.Id == text || NameSearch.NameOf(node) == text).ToList() switch
+        {
+            [var node] => node,
+            [] => null,
+            _ => throw CliException.Usage($"several nodes are named {text}: use a node ID or USER@HOST"),
+        };
+
+    /// <summary>A selected cluster that does not respond is an error, so that no second one is created by accident.
+    /// </summary>
+    /// <returns>null if no context or host is selected and this computer is not a manager</returns>
+    public static async Task<ApiClient?> SelectedClusterAsync(Invocation run, CancellationToken ct)
+    {
+        var isImplicit = run.Globals.Host is null && run.Address.ToString() == ApiAddress.Default;
+        if (isImplicit && !HasLocalDaemon(run))
+            return null;
+        try
+        {
+            var own = (await run.Api.GetInfoAsync(ct)).Swarm;
+            return isImplicit && own is { ControlAvailable: false, LocalNodeState: not "locked" } ? null : run.Api;
+        }
+        catch (CliException e) when (!isImplicit)
+        {
+            throw new CliException(e.ExitCode, e.Message, e.Where, $"{e.Fix}\n{IgnoreCluster}".Trim());
+        }
+    }
+
+    public static bool HasLocalDaemon(Invocation run) => run.Context.PathExists(ApiAddress.Default["unix://".Length..]);
+
+    public static string? Label(NodeDto node, string name) => node.Description.Engine.Labels?.GetValueOrDefault(name);
+
+    private static CliCommand BuildList() => new(
+        "machine ls", "List the nodes with their versions and the ssh destinations that this computer has recorded.",
+        ListAsync)
+    {
+        Examples = ["swarmnet machine ls"],
+        Flags = [Flag.Format("table, json, or a template like '{{.SSH}}'")],
+    };
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var nodes = await run.Api.ListNodesAsync(null, ct);
+        var records = new MachineRecords(run.Context);
+        new ListView<NodeDto>(
+            [
+                new("ID", "ID", node => node.Id),
+                new("Name", "NAME", NameSearch.NameOf),
+                new("SSH", "SSH", node => records.Find(node.Id)?.Destination ?? ""),
+                new("Role", "ROLE", node => node.Spec.Role ?? ""),
+                new("Status", "STATUS", node => ShownWords.Capitalize(node.Status.State)),
+                new("Version", "VERSION", node => Label(node, LabelNames.Version) ?? ""),
+                new("Architecture", "ARCHITECTURE", node => node.Description.Platform.Architecture ?? ""),
+                new("Address", "ADDRESS", node => node.Status.Addr ?? ""),
+            ],
+            ["Name", "SSH", "Role", "Status", "Version", "Architecture", "Address"])
+            .Write(run.Out, [.. nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance)], run.Text("--format"));
+        return ExitCode.Ok;
+    }
+}

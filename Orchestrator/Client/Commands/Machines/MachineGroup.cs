@@ -1,0 +1,125 @@
+using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>The hosts of one command. A host that fails is reported and left out of all later steps.</summary>
+internal sealed class MachineGroup : IDisposable
+{
+    public const string PasswordFlag = "--sudo-password-file";
+    public const string DryRunFlag = "--dry-run";
+
+    private const int MaxParallel = 10;
+
+    private readonly Invocation _run;
+    private readonly Lock _printing = new();
+    private readonly string? _filePassword;
+    private string? _typedPassword;
+
+    public MachineGroup(Invocation run, IEnumerable<SshAddress> addresses)
+    {
+        _run = run;
+        _filePassword = run.Text(PasswordFlag) is { } path
+            ? CredentialFile.Read(run.Context, path, PasswordFlag, ParsePassword)
+            : null;
+        All = [.. addresses.Distinct().Select(address => new Machine(address, run.Context, Print))];
+    }
+
+    public IReadOnlyList<Machine> All { get; }
+
+    public IEnumerable<Machine> Working => All.Where(machine => machine.Failure is null);
+
+    public bool IsDryRun => _run.IsOn(DryRunFlag);
+
+    /// <summary>Logs in to one host at a time, because ssh and sudo may prompt on the terminal.</summary>
+    public async Task ConnectAsync(CancellationToken ct)
+    {
+        foreach (var machine in All)
+            await TryAsync(machine, () => machine.ConnectAsync(ct));
+        // After the prompts of ssh: the runtime keeps the terminal's echo off once it has read a password.
+        foreach (var machine in All)
+            await TryAsync(machine, () => machine.Shell.LoginAsync(refused => Password(machine, refused), ct));
+        await InParallelAsync(All, machine => machine.InspectAsync(locks: !IsDryRun, ct), ct);
+    }
+
+    public Task InParallelAsync(IEnumerable<Machine> machines, Func<Machine, Task> step, CancellationToken ct) =>
+        Parallel.ForEachAsync(
+            machines, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
+            async (machine, _) => await TryAsync(machine, () => step(machine)));
+
+    public async Task TryAsync(Machine machine, Func<Task> step)
+    {
+        try
+        {
+            if (machine.Failure is null)
+                await step();
+        }
+        catch (CliException e)
+        {
+            Fail(machine, e);
+        }
+    }
+
+    public void Try(Machine machine, Action step)
+    {
+        try
+        {
+            if (machine.Failure is null)
+                step();
+        }
+        catch (CliException e)
+        {
+            Fail(machine, e);
+        }
+    }
+
+    /// <summary>Ends the command with the exit code of the first host that failed.</summary>
+    /// <param name="consequence">what the failure means for the other hosts</param>
+    public void ThrowIfFailed(string? consequence = null)
+    {
+        if (All.Except(Working).ToList() is [var first, ..] failed)
+            throw new CliException(
+                first.Failure!.ExitCode,
+                $"{failed.Count} of {All.Count} hosts failed: {string.Join(", ", failed.Select(one => one.Name))}",
+                null, consequence);
+    }
+
+    public void Dispose()
+    {
+        foreach (var machine in All)
+            machine.Dispose();
+    }
+
+    /// <summary>Spaces are part of a password.</summary>
+    private static string ParsePassword(byte[] bytes) =>
+        SavedText.Decode(bytes).TrimEnd('\r', '\n') is { Length: > 0 } line && !line.Any(char.IsControl)
+            ? line
+            : throw new FormatException("it must hold one line with the password");
+
+    private void Fail(Machine machine, CliException error)
+    {
+        machine.Failure = error;
+        lock (_printing)
+            new CliException(error.ExitCode, $"{machine.Name}: {error.Message}", error.Where, error.Fix)
+                .WriteTo(_run.Error);
+    }
+
+    private void Print(string line)
+    {
+        lock (_printing)
+            _run.Error.WriteLine(line);
+    }
+
+    private string Password(Machine machine, int refused)
+    {
+        if (_filePassword is not null)
+            return refused == 0
+                ? _filePassword
+                : throw new CliException(ExitCode.Failed, $"sudo refused the password in {PasswordFlag}");
+        var previous = refused == 0 ? _typedPassword : null;
+        var typed = _run.Context.AskSecret($"{(refused > 0 ? "Wrong password. " : "")}sudo password for {machine.Name}"
+            + (previous is null ? ": " : " (Enter repeats the previous one): "));
+        return _typedPassword = (typed is "" ? previous : typed) ?? throw new CliException(
+            ExitCode.Failed, "sudo needs a password", null, $"Enter it at a terminal, or use {PasswordFlag}.");
+    }
+}

@@ -1,0 +1,159 @@
+using Orchestrator.Client.Commands.Clustering;
+using Orchestrator.Client.Commands.Info;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>Checks all hosts, and then removes one at a time, workers first.</summary>
+/// <param name="named">the nodes that the arguments name, by the destination that they lead to</param>
+internal sealed class MachineRemove(
+    Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> named)
+{
+    private static readonly TimeSpan DrainLimit = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(1);
+
+    public static CliCommand Build() => new(
+        "machine rm",
+        "Drain hosts, remove them from the cluster, and disable their swarmnet service. No volume is deleted.",
+        RunAsync)
+    {
+        Examples = ["swarmnet machine rm host3", "swarmnet machine rm --dry-run root@host3 root@host4"],
+        Usage = "NODE|[USER@]HOST[:PORT]...", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Completes = NodeClient.Kind,
+        Flags =
+        [
+            Flag.Switch("--force", "Also remove a host that holds volumes or is the last that can run tasks", "-f"),
+            .. MachineCommands.CommonFlags(),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var records = new MachineRecords(run.Context);
+        var cluster = run.Api;
+        var nodes = await cluster.ListNodesAsync(null, ct);
+        using var group = new MachineGroup(
+            run, run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records)));
+        var named = run.Arguments.Where(text => MachineCommands.NodeNamed(text, nodes) is not null).ToLookup(
+            text => MachineCommands.Resolve(text, nodes, records), text => MachineCommands.NodeNamed(text, nodes)!);
+        await group.ConnectAsync(ct);
+        group.ThrowIfFailed("No host was removed. For a host that is gone for good: swarmnet node rm --force NODE");
+        await new MachineRemove(run, group, records, cluster, named).RemoveAsync(ct);
+        return ExitCode.Ok;
+    }
+
+    private async Task RemoveAsync(CancellationToken ct)
+    {
+        var entry = (await cluster.GetInfoAsync(ct)).Swarm.NodeId;
+        var order = group.All.OrderBy(machine => machine.Info?.Swarm.ControlAvailable == true)
+            .ThenBy(machine => machine.Info?.Swarm.NodeId == entry).ToList();
+        var remaining = (await cluster.ListNodesAsync(null, ct)).ToList();
+        var plans = new Dictionary<Machine, RemovalPlan>();
+        foreach (var machine in order)
+            await group.TryAsync(machine, async () =>
+            {
+                var plan = plans[machine] = await PlanAsync(machine, remaining, entry, ct);
+                remaining.RemoveAll(node => node.Id == plan.Node?.Id);
+                foreach (var warning in plan.Warnings)
+                    machine.Report($"warning: {warning}");
+            });
+        group.ThrowIfFailed("No host was removed.");
+        if (group.IsDryRun)
+        {
+            foreach (var machine in order)
+                foreach (var step in plans[machine].Describe())
+                    run.Out.WriteLine($"{machine.Name}: {step}");
+            return;
+        }
+        foreach (var machine in order)
+        {
+            // Planned again: volumes and managers may have changed while earlier hosts were drained.
+            await group.TryAsync(machine, async () => await RemoveAsync(
+                machine, await PlanAsync(machine, await cluster.ListNodesAsync(null, ct), entry, ct), ct));
+            group.ThrowIfFailed("The removal has stopped. Run the command again for the remaining hosts, or undo a "
+                + "drain: swarmnet node update --availability active NODE");
+        }
+    }
+
+    /// <param name="entry">the ID of the manager that this command talks to</param>
+    private async Task<RemovalPlan> PlanAsync(
+        Machine machine, IReadOnlyList<NodeDto> nodes, string entry, CancellationToken ct)
+    {
+        var meant = named[machine.Address].ToList();
+        var node = RemovalPlanner.NodeOf(machine.Facts, machine.Info, nodes, other =>
+            meant is [var first, ..] ? other.Id == first.Id : records.Find(other.Id) == machine.Address);
+        RemovalPlanner.RequireNamed(node, meant);
+        if (node is null)
+            return new RemovalPlan(null, Leaves: false, DeletesCluster: false);
+        var plan = RemovalPlanner.Plan(
+            node, machine.Info?.Swarm.NodeId == node.Id, nodes, await VolumesAsync(node, ct), run.IsOn("--force"));
+        if (!plan.DeletesCluster && !run.IsOn("--force")
+            && await cluster.PathWarningsAsync(node.Id, ct) is { Length: > 0 } paths)
+            throw new CliException(
+                ExitCode.Conflict, "services keep data in folders on this host", paths.TrimEnd(),
+                "Move the data first, or remove the host anyway with --force.");
+        return node.Id == entry && !plan.DeletesCluster
+            ? throw new CliException(
+                ExitCode.Conflict, "this command reaches the cluster through this manager", null,
+                "Select another manager. To create a context for one: swarmnet --context default machine add USER@HOST")
+            : plan;
+    }
+
+    private async Task<List<ClusterVolumeDto>> VolumesAsync(NodeDto node, CancellationToken ct)
+    {
+        List<ClusterVolumeDto> volumes = [];
+        foreach (var view in await NamespaceView.AllAsync(run, ct))
+            volumes.AddRange((await view.Run.Api.ListVolumesAsync(node.Id, ct))
+                .Select(volume => volume with { Name = view.Qualify(volume.Name) }));
+        return volumes;
+    }
+
+    private async Task RemoveAsync(Machine machine, RemovalPlan plan, CancellationToken ct)
+    {
+        var id = plan.Node?.Id ?? "";
+        if (plan.Drains)
+        {
+            machine.Report("draining the node");
+            await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct);
+            var views = await NamespaceView.AllAsync(run, ct);
+            await machine.WaitAsync("drain", DrainLimit, async () =>
+            {
+                var left = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);
+                return left.Count > 0 ? DrainWatcher.Blocked(left) ?? $"tasks on the node: {left.Count}" : null;
+            }, ct);
+        }
+        if (plan.Demotes)
+        {
+            machine.Report("demoting the manager");
+            await UpdateAsync(id, spec => spec with { Role = "worker" }, ct);
+            await machine.WaitAsync("become a worker", ChangeLimit, async () =>
+                (await cluster.GetNodeAsync(id, ct)).ManagerStatus is not null
+                || (plan.Leaves && (await machine.Api.GetInfoAsync(ct)).Swarm.ControlAvailable)
+                    ? "it is still a manager" : null, ct);
+        }
+        if (plan.Leaves)
+        {
+            machine.Report(plan.DeletesCluster ? "deleting the cluster" : "leaving the cluster");
+            await machine.Api.LeaveSwarmAsync(force: plan.DeletesCluster, ct);
+        }
+        if (plan is { Node: not null, DeletesCluster: false })
+        {
+            await machine.WaitAsync("go down", ChangeLimit, async () =>
+                (await cluster.GetNodeAsync(id, ct)).Status.State is var state and not "down"
+                    ? $"its state is {state}" : null, ct);
+            await cluster.RemoveNodeAsync(id, force: false, ct);
+        }
+        if (machine.Facts.UnitState == "loaded")
+            await machine.Shell.RunAsync("disable the service", ["disable_service"], ct);
+        records.Remove(id);
+        machine.Report("removed");
+    }
+
+    private async Task UpdateAsync(string id, Func<NodeSpecDto, NodeSpecDto> change, CancellationToken ct)
+    {
+        var node = await cluster.GetNodeAsync(id, ct);
+        await cluster.UpdateNodeAsync(node, change(node.Spec), force: false, ct);
+    }
+}

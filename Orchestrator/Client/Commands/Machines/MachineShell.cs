@@ -1,0 +1,188 @@
+using System.Globalization;
+using System.Text;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>
+/// A root shell on a host, over one ssh connection. The login shell only has to run <c>sh</c>; everything else goes
+/// through standard input. A shell reads ahead, so data is sent only after its reader has announced itself with a
+/// marker line. Output before a marker, such as a login banner, does no harm.
+/// </summary>
+internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDisposable
+{
+    public const string Marker = "@@swarmnet ";
+
+    private const int MaxOutput = 64 << 20;
+    private const int MaxPasswordAttempts = 3;
+    private const int LinesInError = 12;
+
+    private const string Login = $"""
+        exec 2>&1; echo; if [ "$(id -u)" = 0 ]; then unset SUDO_UID; echo '{Marker}root'
+        elif command -v sudo >/dev/null; then exec sudo -S -p '
+        {Marker}password
+        ' sh -c 'echo; echo {Marker}root; exec sh'; else echo '{Marker}no-sudo'; fi
+
+        """;
+
+    private const string Finish = $"printf '\\n{Marker}%s\\n' $?\n";
+
+    /// <summary>Includes the time in which the user answers the prompts of ssh.</summary>
+    private static readonly TimeSpan LoginLimit = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan TransferLimit = TimeSpan.FromMinutes(30);
+
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly StringBuilder _output = new();
+    private readonly StringBuilder _line = new();
+    private readonly Decoder _decoder = Encoding.UTF8.GetDecoder();
+    private readonly byte[] _bytes = new byte[16 * 1024];
+    private readonly char[] _chars = new char[(16 * 1024) + 4];
+    private int _next;
+    private int _count;
+    private bool _isBroken;
+
+    /// <summary>Returns when ssh has logged in.</summary>
+    public Task OpenAsync(CancellationToken ct) => ExchangeAsync("connect", Finish, LoginLimit, ct);
+
+    /// <param name="password">takes the number of refused attempts; called only when sudo asks</param>
+    public async Task LoginAsync(Func<int, string> password, CancellationToken ct)
+    {
+        var reply = await ExchangeAsync("become root", Login, CommandLimit, ct);
+        for (var refused = 0; reply == "password" && refused < MaxPasswordAttempts; refused++)
+            reply = await ExchangeAsync("become root", $"{password(refused)}\n", CommandLimit, ct);
+        if (reply != "root")
+            throw new CliException(
+                ExitCode.Failed, reply == "password" ? "sudo refused the password" : "the account is not root, and "
+                    + "sudo is not installed", null, "Connect as root, or as an account that may use sudo.");
+    }
+
+    /// <summary>Runs text in the session's shell itself, so that its definitions last.</summary>
+    /// <returns>whether its last command succeeded</returns>
+    public Task<bool> DefineAsync(string text, CancellationToken ct) => InTurnAsync(
+        async () => await ExchangeAsync("prepare the shell", $"{{ {text}\n}} </dev/null; {Finish}", CommandLimit, ct)
+            == "0", ct);
+
+    /// <param name="action">completes "cannot …"</param>
+    /// <param name="words">a function of the host script and its arguments</param>
+    /// <returns>standard output and standard error</returns>
+    public Task<string> RunAsync(string action, string[] words, CancellationToken ct, TimeSpan? limit = null) =>
+        InTurnAsync(async () => Result(action, await ExchangeAsync(
+            action, $"(set -e; {Quote(words)}) </dev/null; {Finish}", limit ?? CommandLimit, ct)), ct);
+
+    /// <summary>A failure ends the shell, which would otherwise run the rest of the data as commands.</summary>
+    public Task SendAsync(string action, string[] words, ReadOnlyMemory<byte> input, CancellationToken ct) =>
+        InTurnAsync(async () =>
+        {
+            await ExchangeAsync(
+                action, $"echo '{Marker}ready'; (set -e; {Quote(words)}); [ $? = 0 ] || exit 1; {Finish}",
+                CommandLimit, ct);
+            return Result(action, await ExchangeAsync(action, input, TransferLimit, ct));
+        }, ct);
+
+    public static string Quote(params string[] words) =>
+        string.Join(' ', words.Select(word => $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"));
+
+    /// <summary>The last lines of a host's output, without characters that would control the terminal.</summary>
+    public static string Excerpt(string text) => string.Join('\n', text.Split('\n')
+        .Select(line => string.Concat(line.Where(c => !char.IsControl(c)).Take(500)).TrimEnd())
+        .Where(line => line.Length > 0).TakeLast(LinesInError));
+
+    public void Dispose()
+    {
+        connection.Dispose();
+        _turn.Dispose();
+    }
+
+    private string Result(string action, string status) => status == "0"
+        ? _output.ToString()
+        : throw new CliException(
+            ExitCode.Failed, $"cannot {action}",
+            Excerpt(_output.ToString()) is { Length: > 0 } text ? text : $"exit code {Excerpt(status)}");
+
+    private async Task<T> InTurnAsync<T>(Func<Task<T>> work, CancellationToken ct)
+    {
+        await _turn.WaitAsync(ct);
+        try
+        {
+            return await work();
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private Task<string> ExchangeAsync(string action, string text, TimeSpan limit, CancellationToken ct) =>
+        ExchangeAsync(action, Encoding.UTF8.GetBytes(text), limit, ct);
+
+    /// <returns>the rest of the next marker line</returns>
+    private async Task<string> ExchangeAsync(
+        string action, ReadOnlyMemory<byte> input, TimeSpan limit, CancellationToken ct)
+    {
+        if (_isBroken)
+            throw new CliException(ExitCode.Unreachable, $"cannot {action}: the ssh connection was lost");
+        using var deadline = new Deadline(limit, clock, ct);
+        _isBroken = true; // until the marker has arrived
+        _output.Clear();
+        try
+        {
+            await WriteAsync(input, deadline.Token);
+            var reply = await ReadToMarkerAsync(deadline.Token);
+            _isBroken = false;
+            return reply;
+        }
+        catch (IOException e)
+        {
+            throw new CliException(ExitCode.Unreachable, $"cannot {action}", Excerpt($"{_output}{_line}\n{e.Message}"));
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new CliException(
+                ExitCode.NotConverged,
+                string.Create(CultureInfo.InvariantCulture, $"cannot {action} within {limit.TotalMinutes:0} minutes"),
+                Excerpt($"{_output}{_line}"));
+        }
+    }
+
+    private async Task WriteAsync(ReadOnlyMemory<byte> input, CancellationToken ct)
+    {
+        try
+        {
+            await connection.WriteAsync(input, ct);
+            await connection.FlushAsync(ct);
+        }
+        catch (IOException)
+        {
+            // The output says why the shell has ended, and reading it fails in the same way.
+        }
+    }
+
+    private async Task<string> ReadToMarkerAsync(CancellationToken ct)
+    {
+        while (_output.Length + _line.Length < MaxOutput)
+        {
+            if (_next == _count)
+            {
+                var length = await connection.ReadAsync(_bytes, ct);
+                if (length == 0)
+                    throw new IOException("the connection was closed");
+                (_next, _count) = (0, _decoder.GetChars(_bytes, 0, length, _chars, 0));
+            }
+            var end = Array.IndexOf(_chars, '\n', _next, _count - _next);
+            _line.Append(_chars, _next, (end < 0 ? _count : end) - _next);
+            _next = end < 0 ? _count : end + 1;
+            if (end < 0)
+                continue;
+            var line = _line.ToString();
+            _line.Clear();
+            if (line.StartsWith(Marker, StringComparison.Ordinal))
+                return line[Marker.Length..].Trim();
+            _output.Append(line).Append('\n');
+        }
+        _output.Clear();
+        _line.Clear();
+        throw new IOException($"the output is larger than {MaxOutput >> 20} MiB");
+    }
+}

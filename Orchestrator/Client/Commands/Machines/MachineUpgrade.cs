@@ -1,0 +1,191 @@
+using System.Collections.Concurrent;
+using Orchestrator.Client.Commands.Clustering;
+using Orchestrator.Client.Commands.Info;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>Checks all hosts and copies the binary to them, and only then restarts one at a time.</summary>
+internal sealed class MachineUpgrade(Invocation run, MachineGroup group, MachineRecords records, TimeSpan limit)
+{
+    private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
+
+    /// <summary>For which a restarted node must stay healthy.</summary>
+    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// A stopped daemon's node stays ready for 15 s. If its version stays the same, only that time shows that a worker
+    /// has reconnected.
+    /// </summary>
+    private static readonly TimeSpan SettleSameVersion = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan DefaultLimit = TimeSpan.FromMinutes(2);
+
+    private readonly Dictionary<Machine, UpgradePlan> _plans = [];
+    private readonly ConcurrentDictionary<Machine, string> _versions = [];
+
+    public static CliCommand Build() => new(
+        "machine upgrade",
+        "Upgrade hosts through ssh, one at a time, and stop at the first that does not come back healthy. "
+        + "Without arguments, upgrade all nodes.",
+        RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet machine upgrade", "swarmnet machine upgrade --binary ./swarmnet host2",
+            "swarmnet machine upgrade root@host1 root@host2   # hosts that were installed by hand",
+        ],
+        Usage = "[NODE|[USER@]HOST[:PORT]...]", MaxArguments = CliCommand.Unlimited, Completes = NodeClient.Kind,
+        Flags =
+        [
+            Flag.Text("--timeout", "Time for each host to become healthy after its restart (default 2m)", "duration"),
+            MachineCommands.BinaryFlag(), .. MachineCommands.CommonFlags(),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var limit = run.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
+            ? time
+            : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m")) ?? DefaultLimit;
+        var binaries = MachineBinary.Load(run);
+        var records = new MachineRecords(run.Context);
+        var selected = await MachineCommands.SelectedClusterAsync(run, ct);
+        var nodes = selected is null ? [] : await selected.ListNodesAsync(null, ct);
+        using var group = new MachineGroup(run, run.Arguments.Count > 0
+            ? run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records))
+            : AllHosts(nodes, records));
+        await new MachineUpgrade(run, group, records, limit).UpgradeAsync(selected, binaries, ct);
+        return ExitCode.Ok;
+    }
+
+    private static IEnumerable<SshAddress> AllHosts(IReadOnlyList<NodeDto> nodes, MachineRecords records)
+    {
+        var unknown = nodes.Where(node => records.Find(node.Id) is null).Select(NameSearch.NameOf).ToList();
+        if (nodes.Count == 0 || unknown.Count > 0)
+            throw CliException.Usage(
+                nodes.Count == 0 ? "no cluster is selected"
+                    : $"the ssh destinations of these nodes are unknown: {string.Join(", ", unknown)}",
+                null, "Name the hosts once: swarmnet machine upgrade USER@HOST...");
+        return nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance).Select(node => records.Find(node.Id)!);
+    }
+
+    private async Task UpgradeAsync(ApiClient? selected, IReadOnlyList<MachineBinary> binaries, CancellationToken ct)
+    {
+        await group.ConnectAsync(ct);
+        var cluster = selected
+            ?? group.Working.FirstOrDefault(machine => machine.Info?.Swarm.ControlAvailable == true)?.Api;
+        var nodes = cluster is null ? null : await cluster.ListNodesAsync(null, ct);
+        foreach (var machine in group.All)
+            group.Try(machine, () => Plan(machine, nodes, binaries));
+        group.ThrowIfFailed(NothingChanged);
+        var order = group.All.OrderBy(machine => _plans[machine].Rank).ToList();
+        if (group.IsDryRun)
+        {
+            foreach (var machine in order)
+                foreach (var step in _plans[machine].Describe(machine.Facts))
+                    run.Out.WriteLine($"{machine.Name}: {step}");
+            return;
+        }
+        await group.InParallelAsync(order, machine => StageAsync(machine, ct), ct);
+        group.ThrowIfFailed(NothingChanged);
+        foreach (var (at, machine) in order.Index())
+        {
+            await group.TryAsync(machine, () => ReplaceAsync(machine, cluster, ct));
+            group.ThrowIfFailed(at + 1 == order.Count ? null : "The upgrade has stopped before these hosts: "
+                + string.Join(", ", order.Skip(at + 1).Select(next => next.Name)));
+        }
+        if (nodes?.Where(node => _plans.Values.All(plan => plan.Node?.Id != node.Id)).ToList() is [_, ..] others)
+            run.Error.WriteLine($"Not part of this upgrade: {string.Join(", ", others.Select(NameSearch.NameOf))}");
+    }
+
+    private void Plan(Machine machine, IReadOnlyList<NodeDto>? nodes, IReadOnlyList<MachineBinary> binaries)
+    {
+        var plan = _plans[machine] = UpgradePlanner.Plan(machine.Facts, machine.Info, nodes, binaries);
+        if (plan.Installation.Warning is { } warning)
+            machine.Report($"warning: {warning}");
+        if (plan is not { IsManager: true, Installation.Restarts: true })
+            return;
+        UpgradePlanner.RequireQuorum(machine.Info!.Swarm.Quorum);
+        if (machine.Info.Swarm.Quorum!.Margin < 1)
+            machine.Report("warning: with fewer than 3 managers, the cluster accepts no changes during this restart");
+    }
+
+    private async Task StageAsync(Machine machine, CancellationToken ct)
+    {
+        var plan = _plans[machine];
+        if (plan.Node is not null)
+            records.Save(plan.Node.Id, machine.Address);
+        if (plan.Installation.Copies)
+            UpgradePlanner.RequireNoDowngrade(
+                machine.Info!.ServerVersion,
+                _versions[machine] = await machine.StageAsync(plan.Installation.Binary, ct));
+    }
+
+    private async Task ReplaceAsync(Machine machine, ApiClient? cluster, CancellationToken ct)
+    {
+        var plan = _plans[machine];
+        if (!plan.Installation.Restarts)
+        {
+            await machine.InstallAsync(plan.Installation, ct);
+            machine.Report($"already runs this build of version {machine.Info!.ServerVersion}");
+            return;
+        }
+        // The checks may be many minutes old by now.
+        var before = await machine.Api.GetInfoAsync(ct);
+        if (before.Swarm.ControlAvailable)
+            UpgradePlanner.RequireQuorum(before.Swarm.Quorum);
+        var unlockKey = before.Swarm.Cluster?.Spec.EncryptionConfig?.AutoLockManagers == true
+            ? await machine.Api.GetUnlockKeyAsync(ct)
+            : null;
+        machine.Report($"restarting {plan.Node?.Spec.Role ?? "the daemon"} {before.Name}, which runs "
+            + before.ServerVersion);
+        await machine.InstallAsync(plan.Installation, ct);
+        try
+        {
+            await machine.Shell.RunAsync("restart the service", ["restart_service"], ct);
+            var version = await WaitHealthyAsync(
+                machine, before, plan.IsManager ? machine.Api : cluster, unlockKey, ct);
+            machine.Report($"healthy with version {version}");
+        }
+        catch (CliException e) when (plan.Installation.Copies)
+        {
+            throw new CliException(e.ExitCode, e.Message, e.Where,
+                $"{e.Fix}\n{UpgradePlanner.HowToGoBack(plan, machine.Facts.BinaryPath)}".Trim());
+        }
+    }
+
+    /// <returns>the version that runs</returns>
+    private async Task<string> WaitHealthyAsync(
+        Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
+    {
+        var (plan, clock) = (_plans[machine], run.Context.Clock);
+        var version = _versions.GetValueOrDefault(machine);
+        var isSameVersion = version is null || version == before.ServerVersion;
+        var settle = plan is { Node: not null, IsManager: false } && isSameVersion ? SettleSameVersion : Settle;
+        var (healthyRun, since) = ("", 0L);
+        await machine.WaitAsync("come back healthy", limit + settle, async () =>
+        {
+            var lastRun = healthyRun;
+            healthyRun = ""; // any problem starts the time again
+            var thisRun = (await machine.Shell.RunAsync("query systemd", ["invocation"], ct)).Trim();
+            if (thisRun.Length == 0)
+                return "the service is not active";
+            var info = await machine.Api.GetInfoAsync(ct);
+            version ??= info.ServerVersion;
+            if (info.Swarm.LocalNodeState == "locked" && unlockKey is not null)
+            {
+                machine.Report("unlocking the manager");
+                await machine.Api.UnlockSwarmAsync(unlockKey, ct);
+                return "the manager was locked";
+            }
+            var node = plan.Node is null ? null : await NodeHealth.FindAsync(cluster!, plan.Node.Id, ct);
+            if (UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, version, info.Swarm, node) is { } problem)
+                return problem;
+            (healthyRun, since) = (thisRun, thisRun == lastRun ? since : clock.GetTimestamp());
+            return clock.GetElapsedTime(since) >= settle ? null : "the daemon keeps restarting or disconnecting";
+        }, ct);
+        return version!;
+    }
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Machines;
+
+internal static class NodeHealth
+{
+    /// <summary>From the list, because that is all that a daemon before version 0.3 can be asked for.</summary>
+    public static async Task<NodeDto?> FindAsync(ApiClient cluster, string id, CancellationToken ct) =>
+        (await cluster.ListNodesAsync(null, ct)).FirstOrDefault(node => node.Id == id);
+
+    /// <param name="node">as the managers see it</param>
+    /// <param name="own">as its daemon sees it</param>
+    /// <returns>null if the node is ready and, as a manager, votes</returns>
+    public static string? ProblemOf(NodeDto? node, SwarmInfoDto own) => node switch
+    {
+        _ when own.LocalNodeState != "active" => $"the daemon's state is {own.LocalNodeState}",
+        _ when own.Error.Length > 0 => own.Error,
+        null => "the managers do not list the node",
+        { Status.State: not "ready" } => $"the node's state is {node.Status.State}"
+            + (node.Status.Message is { Length: > 0 } message ? $": {message}" : ""),
+        { Spec.Role: not "manager" } => null,
+        { ManagerStatus: not { Reachability: "reachable" } } =>
+            node.ManagerStatus?.Problem ?? "the other managers do not reach the node",
+        _ when own.Quorum is not { Learners: 0 } => "a manager is still catching up",
+        _ => null,
+    };
+}

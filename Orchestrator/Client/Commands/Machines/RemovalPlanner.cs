@@ -1,0 +1,102 @@
+namespace Orchestrator.Client.Commands.Machines;
+
+/// <summary>What <c>machine rm</c> does with one host, in the order of <see cref="Describe"/>.</summary>
+/// <param name="Node">null if the cluster has already forgotten the host</param>
+/// <param name="Leaves">false if the host has already left</param>
+/// <param name="DeletesCluster">the host is the only node</param>
+internal sealed record RemovalPlan(NodeDto? Node, bool Leaves, bool DeletesCluster)
+{
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    public bool Drains => Leaves && !DeletesCluster;
+
+    public bool Demotes => !DeletesCluster && (Node?.Spec.Role == "manager" || Node?.ManagerStatus is not null);
+
+    public IEnumerable<string> Describe() => new[]
+    {
+        Drains ? "drain the node" : null,
+        Demotes ? "demote the manager" : null,
+        DeletesCluster ? "delete the cluster" : Leaves ? "leave the cluster" : null,
+        Node is not null && !DeletesCluster ? $"remove the node {NameSearch.NameOf(Node)}" : null,
+        "stop and disable the swarmnet service",
+    }.OfType<string>();
+}
+
+/// <summary>The decisions of <c>machine rm</c>. Pure.</summary>
+internal static class RemovalPlanner
+{
+    /// <summary>The first version that can be told to leave through ssh.</summary>
+    private static readonly Version OldestVersion = new(0, 3);
+
+    /// <summary>The host's node. For a host that has left, that is its recorded node, if it is down.</summary>
+    /// <exception cref="CliException">the host's membership is unknown, or is that of another cluster</exception>
+    public static NodeDto? NodeOf(
+        MachineFacts facts, InfoDto? info, IReadOnlyList<NodeDto> nodes, Func<NodeDto, bool> isRecorded)
+    {
+        if (info is null ? facts.Has("membership") : info.Swarm.LocalNodeState == "locked")
+            throw new CliException(
+                ExitCode.Conflict, "the host's daemon is stopped or locked", null, "Start or unlock it first.");
+        if (info is { Swarm.LocalNodeState: not "inactive" }
+            && MachineFacts.VersionIn(info.ServerVersion) is { } version && version < OldestVersion)
+            throw Refusal($"the host runs version {version}, which this command cannot remove",
+                "Run \"swarmnet machine upgrade\" first, or \"swarmnet leave\" on the host.");
+        if (info is { Swarm.LocalNodeState: not "inactive" })
+            return nodes.FirstOrDefault(node => node.Id == info.Swarm.NodeId) ?? throw new CliException(
+                ExitCode.Conflict, "the host is a node of another cluster and was not changed");
+        var node = nodes.FirstOrDefault(node => node.Status.State == "down" && isRecorded(node));
+        return node is null && facts.UnitState != "loaded"
+            ? throw new CliException(ExitCode.NotFound, "the host is not a node, and has no swarmnet service")
+            : node;
+    }
+
+    /// <summary>An address or alias may have passed to another host since it was recorded.</summary>
+    /// <param name="found">the result of <see cref="NodeOf"/></param>
+    /// <param name="named">the nodes whose names or IDs led to the host</param>
+    /// <exception cref="CliException">the host is not the node that the user named</exception>
+    public static void RequireNamed(NodeDto? found, IEnumerable<NodeDto> named)
+    {
+        if (named.FirstOrDefault(node => node.Id != found?.Id) is { } other)
+            throw Refusal(
+                $"the host is {(found is null ? "not" : $"the node {NameSearch.NameOf(found)} and not")} the node "
+                + NameSearch.NameOf(other),
+                "Name that node's host as USER@HOST. If it is gone for good: swarmnet node rm --force " + other.Id);
+    }
+
+    /// <param name="nodes">of the cluster, without those that this command removes earlier</param>
+    /// <param name="volumes">those with a copy on the node, by the name to show</param>
+    /// <exception cref="CliException">the removal would lose the quorum, the cluster or data</exception>
+    public static RemovalPlan Plan(
+        NodeDto node, bool isMember, IReadOnlyList<NodeDto> nodes, IEnumerable<ClusterVolumeDto> volumes, bool force)
+    {
+        var name = NameSearch.NameOf(node);
+        var plan = new RemovalPlan(node, isMember, DeletesCluster: nodes.Count == 1);
+        List<string> warnings = [];
+        if (plan.DeletesCluster && !force)
+            throw Refusal($"{name} is the only node, so its removal deletes the cluster",
+                "Save the state with \"swarmnet backup\" if you need it, and add --force.");
+        var managers = nodes.Where(other => other.Id != node.Id && other.Spec.Role == "manager").ToList();
+        var reachable = managers.Count(other => other.ManagerStatus?.Reachability == "reachable");
+        if (plan.Demotes && managers.Count == 0)
+            throw Refusal($"{name} is the last manager", "Promote another node, or remove the workers first.");
+        if (plan.Demotes && reachable <= managers.Count / 2)
+            throw Refusal($"without {name}, only {reachable} of {managers.Count} managers are reachable: no quorum",
+                "Bring the unreachable managers back, or remove them first: swarmnet node rm --force NODE");
+        if (plan.Demotes && reachable == (managers.Count / 2) + 1)
+            warnings.Add("afterwards, the failure of one more manager loses the quorum");
+        var held = string.Join(", ", volumes.Where(volume => volume.Copies.Any(copy =>
+            copy.NodeId == node.Id && copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused))
+            .Select(volume => volume.Name));
+        if (held.Length > 0 && !force)
+            throw Refusal($"{name} holds the data of these volumes: {held}",
+                $"Move them first: swarmnet node drain --move-volumes {name}\n"
+                + "With --force, the data stays on the host, where the cluster cannot use it.");
+        if (held.Length > 0)
+            warnings.Add($"these volumes stay on the host, where the cluster cannot use them: {held}");
+        if (plan.Drains && !force && !nodes.Any(other =>
+            other.Id != node.Id && other is { Status.State: "ready", Spec.Availability: "active" }))
+            throw Refusal($"no other node can take the tasks of {name}", "Activate another node, or add --force.");
+        return plan with { Warnings = warnings };
+    }
+
+    private static CliException Refusal(string what, string fix) => new(ExitCode.Conflict, what, null, fix);
+}

@@ -1,0 +1,65 @@
+using Orchestrator.Client.Commands.Info;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands;
+
+/// <summary>Finds objects by name; a name that does not exist brings the nearest ones that do.</summary>
+internal static class NameSearch
+{
+    public const string Self = "self";
+
+    public static Task<ServiceDto> ServiceAsync(Invocation run, string name, CancellationToken ct) =>
+        WithHintAsync(run, ServiceClient.Kind, name, run.Api.GetServiceAsync, ct);
+
+    public static async Task<NodeDto> NodeAsync(Invocation run, string name, CancellationToken ct) =>
+        await WithHintAsync(run, NodeClient.Kind, await OwnNameAsync(run, name, ct), run.Api.GetNodeAsync, ct);
+
+    /// <summary>This host's part in the cluster.</summary>
+    public static async Task<SwarmInfoDto> OwnPartAsync(Invocation run, CancellationToken ct) =>
+        (await run.Api.GetInfoAsync(ct)).Swarm;
+
+    public static string NameOf(NodeDto node) =>
+        !string.IsNullOrEmpty(node.Spec.Name) ? node.Spec.Name : node.Description.Hostname ?? node.Id;
+
+    public static async Task<string> OwnNameAsync(Invocation run, string name, CancellationToken ct)
+    {
+        if (name != Self)
+            return name;
+        var id = (await OwnPartAsync(run, ct)).NodeId;
+        return id.Length > 0
+            ? id
+            : throw new CliException(
+                ExitCode.Unreachable, "this host is not in a cluster, so \"self\" does not refer to a node",
+                $"at {run.Address}",
+                "Start a cluster with \"swarmnet init\", or join one with \"swarmnet join\".");
+    }
+
+    /// <summary>Sends a request for the named object. If there is none, the error suggests similar names.</summary>
+    public static async Task<T> WithHintAsync<T>(
+        Invocation run, ArgumentKind kind, string name, Func<string, CancellationToken, Task<T>> request,
+        CancellationToken ct)
+    {
+        try
+        {
+            return await request(name, ct);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            var names = await kind.ListNamesAsync(run.Api, ct);
+            throw new CliException(
+                e.ExitCode, $"there is no {kind.Word} \"{name}\"", e.Where, Suggestions.DidYouMean(name, names)
+                    ?? $"List them: swarmnet {kind.Word} ls");
+        }
+    }
+
+    /// <inheritdoc cref="WithHintAsync{T}"/>
+    public static Task WithHintAsync(
+        Invocation run, ArgumentKind kind, string name, Func<string, CancellationToken, Task> request,
+        CancellationToken ct) =>
+        WithHintAsync<bool>(run, kind, name, async (id, token) =>
+        {
+            await request(id, token);
+            return true;
+        }, ct);
+}

@@ -1,0 +1,66 @@
+using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands;
+
+/// <summary>
+/// One namespace of a command that covers all of them. Such a command sends its requests to each namespace, so the
+/// managers authorize them as usual, and older managers give complete results too.
+/// </summary>
+/// <param name="Run">the command in this namespace</param>
+/// <param name="IsCurrent">the caller's other commands act on this namespace</param>
+internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent)
+{
+    private const int RequestsAtOnce = 8;
+
+    /// <summary>The namespaces in which the caller has a role, sorted by name.</summary>
+    public static async Task<IReadOnlyList<NamespaceView>> AllAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            var names = (await run.Api.ListNamespacesAsync(ct)).Select(space => space.Name).ToList();
+            if (names is [] or [TargetNamespaces.Default])
+                return Only(run);
+            var current = await TargetNamespaces.CurrentAsync(run, ct);
+            return
+            [
+                .. names.Order(StringComparer.Ordinal)
+                    .Select(name => new NamespaceView(name, run.In(name), name == current)),
+            ];
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e) || e.Status == 403)
+        {
+            return Only(run); // a manager without namespaces, or a task's read-only socket
+        }
+    }
+
+    public static IReadOnlyList<NamespaceView> Only(Invocation run) =>
+        [new(run.Address.Namespace ?? TargetNamespaces.Default, run, IsCurrent: true)];
+
+    /// <summary>Skips the namespaces in which the request is denied, unless it is denied in all.</summary>
+    public static async Task<IReadOnlyList<T>> ReadAsync<T>(
+        IReadOnlyList<NamespaceView> views, Func<NamespaceView, Task<T>> read, CancellationToken ct)
+        where T : class
+    {
+        var results = new T?[views.Count];
+        var denied = 0;
+        var options = new ParallelOptions { MaxDegreeOfParallelism = RequestsAtOnce, CancellationToken = ct };
+        await Parallel.ForAsync(0, views.Count, options, async (i, _) =>
+        {
+            try
+            {
+                results[i] = await read(views[i]);
+            }
+            catch (CliException e) when (e.Status == 403)
+            {
+                if (Interlocked.Increment(ref denied) == views.Count)
+                    throw;
+            }
+        });
+        return [.. results.OfType<T>()];
+    }
+
+    /// <summary><c>blue/web</c>, or the plain name in the current namespace.</summary>
+    public string Qualify(string name) => IsCurrent ? name : $"{Name}/{name}";
+}

@@ -1,0 +1,53 @@
+using System.CommandLine;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands;
+
+/// <summary>Implements <c>--all-namespaces</c>: runs a list in each namespace, and joins the rows.</summary>
+internal static class NamespacedLists
+{
+    public const string FlagName = "--all-namespaces";
+
+    public static Option CreateFlag() =>
+        Flag.Switch(FlagName, "List the objects of all namespaces in which you have a role", "-A");
+
+    public static bool Contains(string path) => PrintsNames(path) || path is "service ls" or "stack ls" or "network ls"
+        or "secret ls" or "config ls" or "route ls" or "certificate ls" or "service webhook";
+
+    public static async Task<int> RunAsync(CliCommand command, Invocation run, CancellationToken ct)
+    {
+        if (run.Arguments.Count > 0)
+            throw CliException.Usage($"names cannot be combined with {FlagName}");
+        var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(run, ct), async view =>
+        {
+            using var output = new CollectedList();
+            using var own = view.Run.WritingTo(output);
+            await command.Run(own, ct);
+            var lines = output.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            return new Result(view.Name, output.Cells, PrintsNames(command.Path) ? lines.Select(view.Qualify) : lines);
+        }, ct);
+        foreach (var line in lists.SelectMany(list => list.Lines).Distinct())
+            run.Out.WriteLine(line);
+        if (lists.All(list => list.Cells is not null))
+            WriteRows(run, lists);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>With <c>--quiet</c>. Passed to <c>rm</c>, a plain name would select the wrong object.</summary>
+    private static bool PrintsNames(string path) => path is "volume ls" or "service-account ls" or "service-name ls";
+
+    private static void WriteRows(Invocation run, IReadOnlyList<Result> lists)
+    {
+        const string field = "Namespace";
+        var columns = lists[0].Cells!.Columns.Where(column => column.Field != field);
+        new ListView<string[]>(
+                [new(field, "NAMESPACE", row => row[^1]), .. columns],
+                [.. lists.SelectMany(list => list.Cells!.Shown).Prepend(field).Distinct()])
+            .Write(
+                run.Out,
+                [.. lists.SelectMany(list => list.Cells!.Rows, (list, row) => row.Append(list.Namespace).ToArray())],
+                run.Text("--format"));
+    }
+
+    private sealed record Result(string Namespace, ListCells? Cells, IEnumerable<string> Lines);
+}

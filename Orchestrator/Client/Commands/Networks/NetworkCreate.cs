@@ -1,0 +1,82 @@
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Commands.Networks;
+
+internal static class NetworkCreate
+{
+    private const string Overlay = "overlay";
+
+    public static CliCommand Build() =>
+        new("network create", "Create a network that tasks on all nodes can join.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet network create my_net",
+            "swarmnet network create --driver overlay --subnet 10.77.0.0/24 --attachable my_net",
+            "swarmnet network create --opt encrypted --internal db_net",
+        ],
+        Usage = "NETWORK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Flags =
+        [
+            Flag.Text("--driver", $"Network driver: {Overlay} (default), or a Docker driver with --scope swarm",
+                alias: "-d"),
+            Flag.List("--subnet", "Subnet in CIDR format, 10.77.0.0/24 (default: allocated automatically)", "subnet"),
+            Flag.List("--gateway", "Gateway address of the subnet (default: its first address)", "address"),
+            Flag.List("--ip-range", "Range within the subnet from which task addresses are allocated", "subnet"),
+            Flag.List("--aux-address", "Reserved address that is never allocated, nas=10.77.0.5"),
+            Flag.Switch("--ipv4", "Enable IPv4 (always enabled)"),
+            Flag.Switch("--ipv6", "Enable IPv6 in addition to IPv4"),
+            Flag.Switch("--internal", "Block outbound traffic from the network; published ports still work"),
+            Flag.Switch("--attachable", "Allow standalone containers to attach: docker run --network"),
+            Flag.Switch("--ingress", "Create the ingress network, which the routing mesh uses"),
+            Flag.List("--opt", "Network driver option: encrypted", alias: "-o"),
+            Flag.List("--label", "Label, key=value"),
+            Flag.Text("--scope", "Network scope: swarm has each node's Docker engine create it for services"),
+            Flag.Text("--config-from", "With --scope swarm: node-local network to copy the configuration from",
+                "network"),
+            Flag.Switch("--config-only", "Configuration-only network: create it with docker on each node instead"),
+            Flag.Text("--ipam-driver", "IP address management (IPAM) driver: default"),
+            Flag.List("--ipam-opt", "IPAM driver option"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var request = new NetworkCreateDto
+        {
+            Name = run.Arguments[0],
+            Driver = run.Text("--driver") ?? Overlay,
+            Scope = run.Text("--scope"),
+            EnableIpv4 = run.Has("--ipv4") ? run.IsOn("--ipv4") : null,
+            EnableIpv6 = run.Has("--ipv6") ? run.IsOn("--ipv6") : null,
+            Ipam = new() { Driver = run.Text("--ipam-driver"), Options = run.Map("--ipam-opt"), Config = Pools(run) },
+            Internal = run.IsOn("--internal"),
+            Attachable = run.IsOn("--attachable"),
+            Ingress = run.IsOn("--ingress"),
+            ConfigOnly = run.IsOn("--config-only"),
+            ConfigFrom = run.Text("--config-from") is { } from ? new() { Network = from } : null,
+            Options = run.Map("--opt"),
+            Labels = run.Map("--label"),
+        };
+        var answer = await run.Api.CreateNetworkAsync(request, ct);
+        if (answer.Warning.Length > 0)
+            run.Error.WriteLine($"Warning: {answer.Warning}");
+        run.Out.WriteLine(answer.Id);
+        return ExitCode.Ok;
+    }
+
+    private static IReadOnlyList<IpamPoolDto> Pools(Invocation run)
+    {
+        try
+        {
+            return NetworkSyntax.ToPools(
+                run.List("--subnet"), run.List("--ip-range"), run.List("--gateway"), run.List("--aux-address"));
+        }
+        catch (FormatException e)
+        {
+            throw CliException.Usage($"invalid {e.Message}", "in \"swarmnet network create\"");
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using System.Globalization;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Commands.Networks;
+
+internal static class NetworkListCommand
+{
+    private static readonly string[] Shown = ["ID", "Name", "Driver", "Scope"];
+
+    public static CliCommand Build() =>
+        new("network ls", "List the cluster's networks and node-local networks.", RunAsync)
+    {
+        Examples =
+            ["swarmnet network ls", "swarmnet network ls --filter driver=overlay --format '{{.Name}} {{.Subnet}}'"],
+        Flags =
+        [
+            Flag.Filter("dangling, driver, id, label, name, scope, type"), Flag.Format(), Flag.Quiet(), Flag.NoTrunc(),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var inFull = run.IsOn("--no-trunc");
+        var networks = (await run.Api.ListNetworksAsync(FilterSyntax.ToJson(run.Filters()), ct))
+            .OrderBy(network => network.Name, NaturalOrder.Instance).ToList();
+        if (run.IsOn("--quiet"))
+            foreach (var network in networks)
+                run.Out.WriteLine(ShownWords.Id(network.Id, inFull));
+        else
+            new ListView<NetworkDto>(Columns(inFull), Shown).Write(run.Out, networks, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Column<NetworkDto>[] Columns(bool inFull) =>
+    [
+        new("ID", "NETWORK ID", network => ShownWords.Id(network.Id, inFull)),
+        new("Name", "NAME", network => network.Name),
+        new("Driver", "DRIVER", network => network.Driver),
+        new("Scope", "SCOPE", network => network.Scope),
+        new("Subnet", "SUBNET", network => string.Join(", ", (network.Ipam.Config ?? []).Select(pool => pool.Subnet))),
+        new("IPv4", "IPV4", network => YesOrNo(network.EnableIpv4)),
+        new("IPv6", "IPV6", network => YesOrNo(network.EnableIpv6)),
+        new("Internal", "INTERNAL", network => YesOrNo(network.Internal)),
+        new("Attachable", "ATTACHABLE", network => YesOrNo(network.Attachable)),
+        new("Labels", "LABELS", network => ShownWords.Labels(network.Labels)),
+        new("CreatedAt", "CREATED AT", network =>
+            network.Created.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
+    ];
+
+    private static string YesOrNo(bool value) => value ? "true" : "false";
+}

@@ -1,0 +1,33 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Networks;
+
+internal static class NetworkRemove
+{
+    /// <summary>Tasks of removed services may still be stopping on it.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
+
+    public static CliCommand Build() => new("network rm", "Remove unused networks.", RunAsync)
+    {
+        Examples = ["swarmnet network rm my_net"],
+        Names = NetworkClient.Kind,
+        Flags = [Flag.Switch("--force", "Do not fail if the network does not exist", "-f")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        return await BatchRun.EachAsync(run, async name =>
+        {
+            try
+            {
+                await NameSearch.WithHintAsync(run, NetworkClient.Kind, name, api.RemoveNetworkAsync, ct);
+            }
+            catch (CliException e) when (e.ExitCode == ExitCode.NotFound && run.IsOn("--force"))
+            {
+                return;
+            }
+            run.Out.WriteLine(name);
+        });
+    }
+}

@@ -1,0 +1,25 @@
+namespace Orchestrator.Client.Commands.Networks;
+
+internal static class NetworkShare
+{
+    public static CliCommand Build() => Command(
+        "share", "Let the services of other namespaces join a network.", "swarmnet network share proxy blue red");
+
+    public static CliCommand BuildUnshare() => Command(
+        "unshare", "Stop sharing a network with other namespaces.", "swarmnet network unshare proxy red");
+
+    private static CliCommand Command(string action, string summary, string example) =>
+        new($"network {action}", summary, async (run, ct) =>
+        {
+            await run.Api.ChangeSharingAsync(run.Arguments[0], action, run.Arguments.Skip(1), ct);
+            run.Out.WriteLine(run.Arguments[0]);
+            return ExitCode.Ok;
+        })
+        {
+            Examples = [example],
+            Usage = "NETWORK NAMESPACE...",
+            MinArguments = 2,
+            MaxArguments = CliCommand.Unlimited,
+            Completes = NetworkClient.Kind,
+        };
+}

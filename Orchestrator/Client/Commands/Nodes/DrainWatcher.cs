@@ -1,0 +1,112 @@
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Nodes;
+
+/// <summary>Follows a node that is drained until nothing runs there any more.</summary>
+internal static class DrainWatcher
+{
+    private const int MostNamed = 5;
+
+    private static readonly string[] Ended = ["complete", "shutdown", "failed", "rejected", "orphaned"];
+
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Longer than the default deadline, which only tasks with a volume and a budget outlast.</summary>
+    private static readonly TimeSpan BlockedLimit = TimeSpan.FromSeconds(70);
+
+    public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
+    {
+        var told = "";
+        IReadOnlyList<NamespaceView>? views = null;
+        var (count, progressAt) = (int.MaxValue, TimeSpan.Zero);
+        var poller = new Poller(run.Context.Clock, Period, run.Error.WriteLine);
+        await poller.UntilAsync(async () =>
+        {
+            views ??= await NamespaceView.AllAsync(run, ct);
+            var current = await NameSearch.NodeAsync(run, node, ct);
+            if (current.Spec.Availability != NodeDrain.Availability)
+                throw new CliException(ExitCode.Failed, "the drain was cancelled: the availability of node "
+                    + $"{NameSearch.NameOf(current)} is now {current.Spec.Availability}");
+            var left = await RemainingAsync(views, current, ct);
+            views = [.. left.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
+            var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(left, ct);
+            if (news != told)
+                run.Error.WriteLine(told = news);
+            var blocked = Blocked(left);
+            if (blocked is null || left.Count < count)
+                progressAt = poller.ObservedTime;
+            count = left.Count;
+            var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
+            if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedLimit)
+                throw new CliException(
+                    ExitCode.Failed, $"the drain is not complete: {blocked}", null,
+                    "The drain continues when the budget allows it.\n"
+                    + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
+                    + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
+            return left.Count == 0;
+        }, ct);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>A denial in any namespace is an error, because tasks may remain there.</summary>
+    public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
+        IReadOnlyList<NamespaceView> views, NodeDto node, CancellationToken ct)
+    {
+        List<(NamespaceView, TaskRow)> left = [];
+        foreach (var view in views)
+            left.AddRange((await TaskListing.RowsAsync(view.Run, [new("node", node.Id)], named: true, ct))
+                .Where(row => Remains(row.Task, node)).Select(row => (view, row)));
+        return left;
+    }
+
+    /// <returns>null unless a task waits for its service's budget</returns>
+    public static string? Blocked(IEnumerable<(NamespaceView View, TaskRow Row)> left) => (
+        from task in left
+        let reason = task.Row.Task.Status.StopBlockedBy
+        where reason is not null
+        select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {reason}").FirstOrDefault();
+
+    /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
+    internal static bool Remains(TaskDto task, NodeDto node) =>
+        !Ended.Contains(task.Status.State) && !(node.Status.State == "down" && Ended.Contains(task.DesiredState ?? ""));
+
+    /// <summary>How many are left, and for each service what one of them waits for.</summary>
+    private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> left, CancellationToken ct)
+    {
+        var lines = new List<string> { $"{DecisionText.Count(left.Count, "task")} remaining on the node" };
+        foreach (var (view, row) in left.Where(task => task.Row.Task.ServiceId is not null)
+            .DistinctBy(task => task.Row.Task.ServiceId).Take(MostNamed))
+        {
+            // A stopping task may be the last of a removed service, which could then no longer be looked up.
+            var all = Ended.Contains(row.Task.DesiredState ?? "")
+                ? []
+                : await TaskListing.RowsAsync(view.Run, [new("service", row.Task.ServiceId!)], named: true, ct);
+            lines.Add(view.Run.Hints.Apply($"  {view.Qualify(row.Name)} {WhatKeeps(row, all)}"));
+        }
+        return string.Join('\n', lines);
+    }
+
+    private static string WhatKeeps(TaskRow task, IEnumerable<TaskRow> ofService)
+    {
+        if (Ended.Contains(task.Task.DesiredState ?? ""))
+            return "is stopping";
+        if (task.Task.Status.StopBlockedBy is { } reason)
+            return $"keeps running: {reason}";
+        if (task.Task.JobIteration is not null)
+            return "can run to completion until the deadline";
+        if (task.Task.Slot is not > 0)
+            return "keeps running until the node's other tasks have stopped";
+        var successor = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
+            && !Ended.Contains(row.Task.DesiredState ?? ""));
+        return successor?.Task.Status switch
+        {
+            null => "is queued: the service's --update-parallelism and --max-unavailable limit how many tasks move "
+                + "at once",
+            { Err.Length: > 0 } status => $"keeps running; its replacement is waiting: {status.Err}",
+            _ => "keeps running until its replacement is running",
+        };
+    }
+}

@@ -1,0 +1,54 @@
+using System.Text.Json;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Nodes;
+
+/// <summary>API calls for nodes.</summary>
+internal static class NodeClient
+{
+    private const int MaxUpdateAttempts = 5;
+
+    public static ArgumentKind Kind { get; } = new("node", async (api, ct) =>
+        (await api.ListNodesAsync(null, ct)).Select(NameSearch.NameOf));
+
+    public static Task<IReadOnlyList<NodeDto>> ListNodesAsync(
+        this ApiClient api, string? filters, CancellationToken ct) =>
+        api.GetAsync(ApiQuery.With("/nodes", ("filters", filters)), () => WireJson.Default.IReadOnlyListNodeDto, ct);
+
+    public static Task<NodeDto> GetNodeAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(ApiQuery.Path("nodes", name), () => WireJson.Default.NodeDto, ct);
+
+    public static Task<ApiDocument<NodeDto>> InspectNodeAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetDocumentAsync(ApiQuery.Path("nodes", name), () => WireJson.Default.NodeDto, ct);
+
+    /// <summary>
+    /// Replaces the node's spec. Fails if the spec has changed since <paramref name="node"/> was read. The agent's
+    /// reports also change the node's version, so such a conflict is retried.
+    /// </summary>
+    public static async Task UpdateNodeAsync(
+        this ApiClient api, NodeDto node, NodeSpecDto spec, bool force, CancellationToken ct)
+    {
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                await api.PostAsync(
+                    ApiQuery.With(
+                        ApiQuery.Path("nodes", node.Id, "/update"), ApiQuery.Version(node.Version.Index),
+                        ("force", force ? "1" : null)),
+                    ApiBody.Of(spec, WireJson.Default.NodeSpecDto), ct);
+                return;
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)
+            {
+                var current = await api.GetNodeAsync(node.Id, ct);
+                if (JsonOf(current.Spec) != JsonOf(node.Spec))
+                    throw;
+                node = current;
+            }
+
+        static string JsonOf(NodeSpecDto value) => JsonSerializer.Serialize(value, WireJson.Default.NodeSpecDto);
+    }
+
+    public static Task RemoveNodeAsync(this ApiClient api, string name, bool force, CancellationToken ct) =>
+        api.DeleteAsync(ApiQuery.With(ApiQuery.Path("nodes", name), ("force", force ? "1" : null)), ct);
+}

@@ -1,0 +1,70 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Nodes;
+
+/// <summary><c>node drain</c>, and the same part of <c>node update --availability drain</c>.</summary>
+internal static class NodeDrain
+{
+    public const string Availability = "drain";
+    public const string MoveVolumes = "--move-volumes";
+
+    public static CliCommand Build() => new("node drain", "Move a node's tasks away, and wait until they have left.",
+        async (run, ct) =>
+        {
+            var deadline = run.Parse("--deadline", DurationSyntax.ParseNanoseconds);
+            var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
+            return await ApplyAsync(
+                run, node, node.Spec with { Availability = Availability }, deadline, !run.IsOn("--detach"), ct);
+        })
+    {
+        Examples = ["swarmnet node drain node2", "swarmnet node drain --move-volumes node2"],
+        Usage = "NODE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = NodeClient.Kind,
+        Flags =
+        [
+            Flag.Switch(MoveVolumes, "Move the node's volumes too; their tasks run until the data is copied"),
+            Flag.Text("--deadline", "Stop remaining tasks after this time, even beyond --max-unavailable (default 1m, "
+                + "which spares tasks with volumes and a budget)", "duration"),
+            Flag.Switch("--detach", "Do not wait for the tasks to leave", "-d"),
+        ],
+    };
+
+    /// <param name="deadline">nanoseconds</param>
+    public static async Task<int> ApplyAsync(
+        Invocation run, NodeDto node, NodeSpecDto spec, long? deadline, bool waits, CancellationToken ct)
+    {
+        var movesVolumes = run.IsOn(MoveVolumes);
+        if (deadline is { } time)
+            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
+        if (movesVolumes)
+        {
+            // An older manager lacks this route. It would accept the label, but stop the tasks.
+            await run.Api.GetNodeVolumeMovesAsync(node.Id, ct);
+            // A new value makes the managers retry the volumes that an earlier drain could not move.
+            spec.Labels = KeyValues.With(
+                spec.Labels, $"{LabelNames.MoveVolumes}={run.Now.ToString("O", CultureInfo.InvariantCulture)}");
+        }
+        else if (node.Spec.Labels?.ContainsKey(LabelNames.MoveVolumes) == true)
+            spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
+        var warnings = movesVolumes
+            ? ""
+            : await NodeVolumes.WarningsAsync(run, node.Id, isRemoval: false, ct);
+        var pathWarnings = await run.Api.PathWarningsAsync(node.Id, ct);
+        await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
+        run.Error.Write(warnings.Length > 0 ? $"{warnings}To take the volumes along, add {MoveVolumes}.\n" : "");
+        run.Error.Write(pathWarnings);
+        run.Out.WriteLine(run.Arguments[0]);
+        if (!waits)
+            return ExitCode.Ok;
+        if (movesVolumes && !await new MoveWatcher(run).FollowDrainAsync(node.Id, ct))
+            throw new CliException(
+                ExitCode.Failed, "some volumes have not moved, and their tasks stay on the node", null,
+                $"Run the command again to retry, or without {MoveVolumes} to stop those tasks.");
+        return await DrainWatcher.WaitAsync(run, node.Id, ct);
+    }
+}

@@ -1,0 +1,45 @@
+using Orchestrator.Client.Commands.Clustering;
+
+namespace Orchestrator.Client.Commands.Nodes;
+
+/// <summary>Makes nodes managers or workers.</summary>
+internal static class NodeRoles
+{
+    private const string Force = "--force";
+
+    public static CliCommand BuildPromote() =>
+        new(
+            "node promote",
+            "Promote nodes to managers.",
+            (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
+    {
+        Examples = ["swarmnet node promote node2 node3"],
+        Names = NodeClient.Kind,
+    };
+
+    public static CliCommand BuildDemote() =>
+        new(
+            "node demote",
+            "Demote managers to workers.",
+            (run, ct) => EachAsync(run, JoinTokenCommand.Worker, run.IsOn(Force), ct))
+    {
+        Examples = ["swarmnet node demote node3"],
+        Names = NodeClient.Kind,
+        Flags = [Flag.Switch(Force, "Demote even if the cluster loses quorum", "-f")],
+    };
+
+    private static Task<int> EachAsync(Invocation run, string role, bool force, CancellationToken ct) =>
+        BatchRun.EachAsync(run, async name =>
+        {
+            var node = await NameSearch.NodeAsync(run, name, ct);
+            if (node.Spec.Role == role)
+            {
+                run.Out.WriteLine($"Node {node.Id} is already a {role}.");
+                return;
+            }
+            await run.Api.UpdateNodeAsync(node, node.Spec with { Role = role }, force, ct);
+            run.Out.WriteLine(role == JoinTokenCommand.Manager
+                ? $"Node {name} promoted to a manager in the swarm."
+                : $"Manager {name} demoted in the swarm.");
+        });
+}

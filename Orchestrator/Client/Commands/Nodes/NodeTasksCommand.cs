@@ -1,0 +1,34 @@
+using Orchestrator.Client.Commands.Tasks;
+
+namespace Orchestrator.Client.Commands.Nodes;
+
+internal static class NodeTasksCommand
+{
+    public static CliCommand Build() =>
+        new("node ps", "List the tasks of all namespaces on nodes (default: this host).", RunAsync)
+    {
+        Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
+        Usage = "[NODE...]",
+        MaxArguments = CliCommand.Unlimited,
+        Completes = NodeClient.Kind,
+        Flags =
+        [
+            Flag.Filter("id, name, label, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
+            Flag.Quiet("Only print task ids"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var filters = run.Filters("id", "name", "label", "desired-state").ToList();
+        var names = run.Arguments.Count == 0 ? [NameSearch.Self] : run.Arguments;
+        foreach (var name in names)
+            filters.Add(new("node", (await NameSearch.NodeAsync(run, name, ct)).Id));
+        var named = !run.IsOn("--no-resolve");
+        var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(run, ct), async view =>
+            (await TaskListing.RowsAsync(view.Run, filters, named, ct))
+                .Select(row => named ? row with { Service = view.Qualify(row.Service) } : row), ct);
+        TaskRows.Write(run, [.. lists.SelectMany(rows => rows).OrderBy(row => row.Name, NaturalOrder.Instance)]);
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,64 @@
+using Orchestrator.Client.Specs;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Commands.Nodes;
+
+internal static class NodeUpdate
+{
+    private const string Drain = NodeDrain.Availability;
+
+    public static CliCommand Build() => new("node update", "Change a node's availability, role or labels.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet node update --availability drain --wait node2",
+            "swarmnet node update --label-add disk=ssd node2",
+        ],
+        Usage = "NODE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = NodeClient.Kind,
+        Flags =
+        [
+            Flag.Text("--availability", "active (accept tasks), pause (no new tasks) or drain (move tasks away)"),
+            Flag.Switch("--wait", "With --availability drain: wait until all tasks have moved, and show progress"),
+            Flag.Text("--deadline", "With --availability drain: stop remaining tasks after this time (default 1m)",
+                "duration"),
+            Flag.Switch(NodeDrain.MoveVolumes, "With --availability drain: move the node's volumes too"),
+            Flag.Text("--role", "Node role: worker or manager"),
+            Flag.List("--label-add", "Add or replace a label, key=value"),
+            Flag.List("--label-rm", "Remove a label by its key"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var availability = run.Choice("--availability", "active", "pause", Drain);
+        var role = run.Choice("--role", "worker", "manager");
+        var deadline = run.Parse("--deadline", DurationSyntax.ParseNanoseconds);
+        if (availability != Drain && (deadline is not null || run.IsOn("--wait")))
+            throw CliException.Usage("--wait and --deadline require --availability drain");
+        if (availability != Drain && run.IsOn(NodeDrain.MoveVolumes))
+            throw CliException.Usage($"{NodeDrain.MoveVolumes} requires --availability drain");
+        var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
+        var spec = node.Spec with
+        {
+            Availability = availability ?? node.Spec.Availability, Role = role ?? node.Spec.Role,
+        };
+        ApplyLabels(run, spec);
+        if (availability == Drain)
+            return await NodeDrain.ApplyAsync(run, node, spec, deadline, run.IsOn("--wait"), ct);
+        await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
+        run.Out.WriteLine(run.Arguments[0]);
+        return ExitCode.Ok;
+    }
+
+    private static void ApplyLabels(Invocation run, NodeSpecDto spec)
+    {
+        var removed = run.List("--label-rm");
+        ListFlag.WarnOfMissing(run, "--label-rm", removed.Where(key => spec.Labels?.ContainsKey(key) != true));
+        spec.Labels = KeyValues.Without(spec.Labels, removed);
+        foreach (var text in run.List("--label-add"))
+            spec.Labels = run.Read("--label-add", text, pair => KeyValues.With(spec.Labels, pair));
+    }
+}

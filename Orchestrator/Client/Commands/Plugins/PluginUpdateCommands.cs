@@ -1,0 +1,149 @@
+using System.CommandLine;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Plugins;
+
+/// <summary><c>plugin enable</c> and <c>plugin set</c>. No message quotes the value of a setting.</summary>
+internal static class PluginUpdateCommands
+{
+    private const string Usage = "PLUGIN [KEY=VALUE...]";
+    private const int MaxFileBytes = 128 * 1024;
+
+    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Each poll asks every node.</summary>
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(2);
+
+    public static CliCommand BuildEnable() => new(
+        "plugin enable", "Start a plugin on the nodes that need it. A plugin that is enabled already is restarted.",
+        (run, ct) => RunAsync(run, enables: true, ct))
+    {
+        Examples = ["swarmnet plugin enable policy", "swarmnet plugin enable store url=https://store.example.com"],
+        Usage = Usage, MinArguments = 1, MaxArguments = CliCommand.Unlimited, Completes = PluginClient.Kind,
+        Flags = [.. SharedFlags(), Flag.Switch("--force", "Enable the plugin even if some nodes cannot run it", "-f")],
+    };
+
+    public static CliCommand BuildSet() => new(
+        "plugin set", "Change the settings of a plugin. An enabled plugin is restarted.",
+        (run, ct) => RunAsync(run, enables: false, ct))
+    {
+        Examples = ["swarmnet plugin set policy label=team", "swarmnet plugin set store --from-file token=token.txt"],
+        Usage = Usage, MinArguments = 1, MaxArguments = CliCommand.Unlimited, Completes = PluginClient.Kind,
+        Flags = SharedFlags(),
+    };
+
+    private static Option[] SharedFlags() =>
+    [
+        Flag.List("--from-file", "Read a setting from a file, or from standard input with KEY=-", "key=path"),
+        Flag.List("--unset", "Remove a setting, so that its default applies", "key"),
+        Flag.Text("--call-timeout", "Time limit of each call to the plugin, 100ms to 20s (initially 5s)", "duration"),
+        Flag.Text(
+            "--on-failure", "Changes while an admission plugin is unavailable: refuse (initially) or allow", "policy"),
+        Flag.Switch("--detach", "Exit without waiting for the plugin to run", "-d"),
+    ];
+
+    private static async Task<int> RunAsync(Invocation run, bool enables, CancellationToken ct)
+    {
+        var name = run.Arguments[0];
+        var update = new PluginUpdateDto
+        {
+            Timeout = run.Parse("--call-timeout", DurationSyntax.ParseNanoseconds),
+            OnFailure = run.Choice("--on-failure", "refuse", "allow"),
+            Unset = run.List("--unset"),
+            Force = enables && run.IsOn("--force"),
+            Settings = await ReadSettingsAsync(run, ct),
+        };
+        // The failure policy is changed while the plugin is broken, and takes effect without its process.
+        var waits = enables || update is not { Settings.Count: 0, Unset.Count: 0, Timeout: null };
+        if (!waits && update.OnFailure is null)
+            throw CliException.Usage("nothing to change", null, "Give KEY=VALUE or a flag: swarmnet plugin set --help");
+        await run.Api.RequirePluginsAsync(ct);
+        foreach (var warning in (await run.Api.UpdatePluginAsync(name, update, enables, ct)).Warnings)
+            run.Error.WriteLine($"Warning: {warning}");
+        if (waits && !run.IsOn("--detach"))
+            await AwaitStartAsync(run, name, ct);
+        run.Out.WriteLine(name);
+        return ExitCode.Ok;
+    }
+
+    private static async Task AwaitStartAsync(Invocation run, string name, CancellationToken ct)
+    {
+        var poller = new Poller(run.Context.Clock, FirstInterval, run.Error.WriteLine) { MaxInterval = MaxInterval };
+        await poller.UntilAsync(async () =>
+        {
+            if (await FindAsync(run, name, ct) is not { Enabled: true } plugin)
+                return true;
+            var failed = plugin.Nodes.FirstOrDefault(node => node.Needed
+                && (node.State == "failed" || node is { State: "starting", Error.Length: > 0 }));
+            var starting = plugin.Nodes.FirstOrDefault(node => node is { Needed: true, State: "starting" });
+            if (failed is not null || (starting is not null && poller.ObservedTime > StartLimit))
+                throw new CliException(
+                    ExitCode.Failed,
+                    $"plugin {name} is not running on {(failed ?? starting!).Hostname}: "
+                    + (failed?.Error ?? "it is still starting"),
+                    null,
+                    $"It stays enabled and is restarted. To stop it: swarmnet plugin disable {name}");
+            if (starting is null && plugin.Nodes.Any(node => node is { Needed: true, State: not "running" }))
+                run.Error.WriteLine(
+                    $"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
+            return starting is null;
+        }, ct);
+    }
+
+    private static async Task<ClusterPluginDto?> FindAsync(Invocation run, string name, CancellationToken ct)
+    {
+        try
+        {
+            return (await run.Api.InspectPluginAsync(name, ct)).Read();
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            return null; // its last setting was removed, and no node has its files
+        }
+    }
+
+    private static async Task<Dictionary<string, string>> ReadSettingsAsync(Invocation run, CancellationToken ct)
+    {
+        var settings = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var text in run.Arguments.Skip(1))
+        {
+            var (key, value) = Split(text, "each argument after the plugin must be KEY=VALUE");
+            Add(key, value);
+        }
+        var files = run.List("--from-file").Select(text => Split(text, "--from-file must be KEY=PATH")).ToArray();
+        if (files.Count(file => file.Value == "-") > 1)
+            throw CliException.Usage("only one setting can be read from standard input");
+        foreach (var (key, path) in files)
+            Add(key, await ReadFileAsync(run, key, path, ct));
+        return settings;
+
+        void Add(string key, string value)
+        {
+            if (!settings.TryAdd(key, value))
+                throw CliException.Usage($"setting \"{key}\" is given twice");
+        }
+    }
+
+    private static (string Key, string Value) Split(string text, string error) =>
+        text.Split('=', 2) is [{ Length: > 0 } key, var value] ? (key, value) : throw CliException.Usage(error);
+
+    /// <summary>Without the line ending that editors and <c>echo</c> add.</summary>
+    private static async Task<string> ReadFileAsync(Invocation run, string key, string path, CancellationToken ct)
+    {
+        try
+        {
+            await using var input = path == "-" ? run.Context.OpenInput() : run.Context.OpenFile(path);
+            var bytes = new byte[MaxFileBytes + 1];
+            var length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, ct);
+            return length <= MaxFileBytes
+                ? SavedText.Decode(bytes.AsSpan(0, length)).TrimEnd('\r', '\n')
+                : throw new IOException("the file is too large for a setting");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException
+            or ArgumentException)
+        {
+            throw CliException.Usage($"cannot read setting \"{key}\": {e.Message}", $"in --from-file {key}={path}");
+        }
+    }
+}

@@ -1,0 +1,73 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Clustering;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Recovery;
+
+internal static class ClusterRestoreCommand
+{
+    /// <summary>For the whole file.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+
+    public static CliCommand Build() => new(
+        "restore", "Restore a cluster from a backup, with this host as its only manager.", RunAsync)
+    {
+        Examples = ["swarmnet restore cluster.bak", "swarmnet restore --advertise-addr 192.168.1.10 cluster.bak"],
+        Usage = "FILE|-",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Flags =
+        [
+            Passphrase.Flag,
+            Flag.Text("--advertise-addr", "Address advertised to other nodes, IP[:PORT]", "address"),
+            Flag.Text("--listen-addr", "Address to listen on (default 0.0.0.0:2377)", "address"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        await using var backup = Open(run);
+        var request = new RestoreRequestDto
+        {
+            Passphrase = Passphrase.Existing(run),
+            ListenAddr = run.Text("--listen-addr"),
+            AdvertiseAddr = run.Text("--advertise-addr"),
+        };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        var done = await api.RestoreBackupAsync(request, backup, ct);
+        Write(run.Error, done);
+        if (done.AutoLock)
+        {
+            run.Error.WriteLine("Autolock is on, with the key from the time of the backup (swarmnet unlock-key).");
+            await UnlockKeyCommand.PrintAsync(run, ct);
+        }
+        return ExitCode.Ok;
+    }
+
+    private static Stream Open(Invocation run)
+    {
+        var path = run.Arguments[0];
+        if (path == "-")
+            return run.Context.OpenInput();
+        try
+        {
+            return run.Context.OpenFile(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Usage($"cannot read the backup: {e.Message}", $"in {path}");
+        }
+    }
+
+    private static void Write(TextWriter error, RestoreResponseDto done)
+    {
+        error.WriteLine($"This host (node {done.NodeId}) is now the only manager. Restored the cluster state of "
+            + $"{done.TakenAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)} UTC, with "
+            + $"{done.Services} service{(done.Services == 1 ? "" : "s")}.");
+        error.WriteLine("Workers that know this host's address reconnect; the others must leave and join again.");
+        if (done.FormerManagers > 0)
+            error.WriteLine($"{done.FormerManagers} former manager{(done.FormerManagers == 1 ? " is a worker" :
+                "s are workers")} now: make sure that none of them still runs as a manager of the old cluster.");
+        error.WriteLine("Add more managers soon: swarmnet join-token manager");
+    }
+}

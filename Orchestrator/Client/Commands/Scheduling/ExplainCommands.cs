@@ -1,0 +1,86 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Scheduling;
+
+/// <summary>Why tasks go where they go, or nowhere.</summary>
+internal static class ExplainCommands
+{
+    public static CliCommand BuildService() => New("service", ServiceClient.Kind,
+        "Show where a service's next task would be placed, or why each node is unsuitable.", RunServiceAsync);
+
+    public static CliCommand BuildTask() => New("task", completes: null,
+        "Show where a task runs and whether its node is still suitable, or why the task is pending.", RunTaskAsync);
+
+    public static CliCommand BuildNode() => New("node", NodeClient.Kind,
+        "Show a node's reservations and which pending tasks it could accept; self is this host.", RunNodeAsync);
+
+    private static CliCommand New(
+        string kind, ArgumentKind? completes, string summary, Func<Invocation, CancellationToken, Task<int>> run) =>
+        new($"explain {kind}", summary, run)
+    {
+        Examples =
+        [
+            $"swarmnet explain {kind} {Example(kind)}", $"swarmnet explain {kind} {Example(kind)} --format json",
+        ],
+        Usage = kind == "node" ? "self|NODE" : kind.ToUpperInvariant(),
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = completes,
+        Flags = [Flag.Format("table or json", "-f")],
+    };
+
+    private static string Example(string kind) => kind switch
+    {
+        "service" => "web",
+        "task" => "web.1",
+        _ => "host1",
+    };
+
+    private static Task<int> RunServiceAsync(Invocation run, CancellationToken ct) => ShowAsync(
+        run, ExplanationText.Service, PlacementClient.ToJson,
+        () => NameSearch.WithHintAsync(run, ServiceClient.Kind, run.Arguments[0], run.Api.ExplainServiceAsync, ct));
+
+    private static Task<int> RunTaskAsync(Invocation run, CancellationToken ct) => ShowAsync(
+        run, ExplanationText.Task, PlacementClient.ToJson, () => run.Api.ExplainTaskAsync(run.Arguments[0], ct));
+
+    private static Task<int> RunNodeAsync(Invocation run, CancellationToken ct) => ShowAsync(
+        run, ExplanationText.Node, PlacementClient.ToJson, async () =>
+        {
+            var name = await NameSearch.OwnNameAsync(run, run.Arguments[0], ct);
+            var parts = await NamespaceView.ReadAsync(
+                await NamespaceView.AllAsync(run, ct), view => ExplainNodeAsync(view, name, ct), ct);
+            return parts is [var only] ? only : parts[0] with
+            {
+                Waiting = [.. parts.SelectMany(part => part.Waiting).OrderBy(waiting => waiting.Since)],
+                LeftOut = parts.Sum(part => part.LeftOut),
+            };
+        });
+
+    private static async Task<NodeExplanationDto> ExplainNodeAsync(
+        NamespaceView view, string name, CancellationToken ct)
+    {
+        var node = await NameSearch.WithHintAsync(view.Run, NodeClient.Kind, name, view.Run.Api.ExplainNodeAsync, ct);
+        foreach (var waiting in node.Waiting)
+        {
+            waiting.Name = view.Qualify(waiting.Name);
+            if (waiting.Verdict.Remedy is { } remedy)
+                waiting.Verdict.Remedy = view.Run.Hints.Apply(remedy);
+        }
+        return node;
+    }
+
+    private static async Task<int> ShowAsync<T>(
+        Invocation run, Action<Invocation, T> write, Func<T, JsonNode?> toJson, Func<Task<T>> get)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var explanation = await get();
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(toJson(explanation)));
+        else
+            write(run, explanation);
+        return ExitCode.Ok;
+    }
+}

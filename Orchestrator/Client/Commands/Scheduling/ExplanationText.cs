@@ -1,0 +1,154 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Scheduling;
+
+/// <summary>Explanations for people.</summary>
+internal static class ExplanationText
+{
+    private const int MostWaiting = 20;
+    private const int MostClosed = 5;
+
+    public static void Service(Invocation run, ServiceExplanationDto service)
+    {
+        foreach (var task in service.Failing ?? [])
+            WriteFailing(run, task, service.Name);
+        if (service.FailingTasks > service.Failing?.Count)
+            run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
+        foreach (var task in service.Unready ?? [])
+            run.Out.WriteLine($"{task.Name} gets no new connections: {task.Err}");
+        if (service.UnreadyTasks > service.Unready?.Count)
+            run.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
+        var waiting = service.Waiting == 0
+            ? "no pending tasks; an additional task"
+            : $"{DecisionText.Count(service.Waiting, "task")} pending "
+                + $"for {Age(run, service.WaitingSince)}; next task";
+        run.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Sentence(service.Next)}");
+        if (service.Err is { } reason && reason != service.Next.Reason)
+            run.Out.WriteLine($"Last scheduling attempt: {reason}");
+        DecisionText.Write(run.Out, service.Next);
+        if (service.Closed is { Count: > 0 } closed)
+            WriteClosed(run.Out, closed);
+        if (service.Domains is { } domains)
+            WriteDomains(run, domains);
+        if (service.Autoscaling is { } scaling)
+            AutoscaledService.Explain(run, scaling);
+    }
+
+    public static void Task(Invocation run, TaskExplanationDto task)
+    {
+        var since = Ages.Ago(task.Since, run.Now);
+        var where = task.Node is { } node ? $" on {node.Name}" : "";
+        run.Out.WriteLine($"Task {task.Name} ({task.TaskId}): {task.State}{where}, {since}; desired state: "
+            + $"{task.DesiredState}");
+        if (task.Err is { } error)
+            run.Out.WriteLine(error);
+        if (task.Failing is { } failing)
+            WriteFailing(run, failing, task.Name[..task.Name.LastIndexOf('.')]);
+        if (task.Node is { } own && task.Failing is not { Again: null })
+            run.Out.WriteLine(own.Fits
+                ? $"{own.Name} is still suitable for the task"
+                : $"{own.Name} is no longer suitable for the task: {own.Detail}; {own.Remedy}");
+        if (task.Next is { } next)
+        {
+            run.Out.WriteLine($"Now: {DecisionText.Sentence(next)}");
+            DecisionText.Write(run.Out, next);
+        }
+    }
+
+    public static void Node(Invocation run, NodeExplanationDto node)
+    {
+        run.Out.WriteLine($"Node {node.Name} ({node.NodeId}): {node.State}, {node.Availability}");
+        run.Out.WriteLine($"Tasks: {node.Tasks}");
+        run.Out.WriteLine($"Reserved: {string.Join(", ", Shares(node))}");
+        if (node.Networks is { } networks)
+            WriteNetworks(run.Out, networks);
+        if (node.Waiting.Count == 0)
+        {
+            run.Out.WriteLine("No service has pending tasks");
+            return;
+        }
+        run.Out.WriteLine();
+        var table = new TextTable();
+        table.Add("WAITING SERVICE", "TASKS", "FOR", "VERDICT", "WHAT WOULD HELP");
+        foreach (var waiting in node.Waiting.Take(MostWaiting))
+            table.Add(
+                waiting.Name, waiting.Tasks.ToString(CultureInfo.InvariantCulture), Age(run, waiting.Since),
+                waiting.Verdict.Fits ? "fits" : $"{waiting.Verdict.Filter}: {waiting.Verdict.Detail}",
+                waiting.Verdict.Remedy ?? "");
+        table.WriteTo(run.Out);
+        var more = node.Waiting.Count - MostWaiting + node.LeftOut;
+        if (more > 0)
+            run.Out.WriteLine($"and {more} more");
+    }
+
+    private static void WriteFailing(Invocation run, FailingTaskDto task, string service)
+    {
+        var times = task.Times == 1 ? "failed" : $"failed {task.Times} times in a row, last";
+        var last = task.Since is { } since ? $" {Ages.Ago(since, run.Now)} on {task.Node}: {task.Err}" : "";
+        run.Out.WriteLine($"{task.Name} {times}{last}");
+        run.Out.WriteLine(task.Again switch
+        {
+            null => "  The restart policy allows no further restart. To start the task again: "
+                + $"swarmnet service update --force {service}",
+            { } again when again > run.Now => $"  Next attempt in {Ages.Describe(again - run.Now).ToLowerInvariant()}",
+            _ => $"  The replacement task is {task.State}",
+        });
+        if (task.TaskId is { } id)
+            run.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
+    }
+
+    private static void WriteClosed(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)
+    {
+        output.WriteLine();
+        output.WriteLine("the service's published ports are unreachable on some nodes");
+        var table = new TextTable();
+        table.Add("NODE", "WHY");
+        foreach (var node in closed.Take(MostClosed))
+            table.Add(node.Name, node.Why);
+        table.WriteTo(output);
+        if (closed.Count > MostClosed)
+            output.WriteLine("and others");
+    }
+
+    private static void WriteDomains(Invocation run, IReadOnlyList<FindingDto> findings)
+    {
+        run.Out.WriteLine();
+        run.Out.WriteLine("Domains:");
+        foreach (var finding in findings)
+        {
+            run.Out.WriteLine($"  {finding.Severity}: {finding.What}");
+            if (finding.Why is { } why)
+                run.Out.WriteLine($"    {why}");
+            if (finding.Fix is { } fix)
+                run.Out.WriteLine($"    Fix: {fix}");
+        }
+    }
+
+    private static void WriteNetworks(TextWriter output, NodeNetworksDto networks)
+    {
+        var carried = networks.Encrypts ? "available, with encryption" : "available, without encryption support";
+        output.WriteLine($"Networks: {networks.Err ?? carried}");
+        if (networks.ClosedPorts is { } ports)
+            output.WriteLine($"Published ports that are not forwarded to any task: {string.Join(", ", ports)}");
+    }
+
+    private static IEnumerable<string> Shares(NodeExplanationDto node)
+    {
+        var (reserved, capacity) = (node.Reserved, node.Capacity);
+        yield return $"CPU {Amounts.OfCpus(reserved.NanoCpus)} of {Amounts.OfCpus(capacity.NanoCpus)}";
+        yield return $"memory {Amounts.OfBytes(reserved.MemoryBytes)} of {Amounts.OfBytes(capacity.MemoryBytes)}";
+        foreach (var kind in (capacity.GenericResources ?? []).Select(KindOf).Distinct(StringComparer.Ordinal))
+            yield return $"{kind} {Units(reserved, kind)} of {Units(capacity, kind)}";
+    }
+
+    private static string KindOf(GenericResourceDto resource) =>
+        resource.DiscreteResourceSpec?.Kind ?? resource.NamedResourceSpec?.Kind ?? "";
+
+    private static long Units(NodeResourcesDto resources, string kind) => (resources.GenericResources ?? [])
+        .Where(resource => KindOf(resource) == kind).Sum(resource => resource.DiscreteResourceSpec?.Value ?? 1);
+
+    private static string Age(Invocation run, DateTimeOffset? since) =>
+        since is { } moment ? Ages.Describe(run.Now - moment).ToLowerInvariant() : "";
+}

@@ -1,0 +1,52 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Scheduling;
+
+/// <summary>API calls that explain, preview and rebalance task placement.</summary>
+internal static class PlacementClient
+{
+    private const string Explain = "/swarmnet/v1/explain";
+
+    public static Task<ServiceExplanationDto> ExplainServiceAsync(
+        this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(Explain + ApiQuery.Path("services", name), () => WireJson.Default.ServiceExplanationDto, ct);
+
+    public static Task<TaskExplanationDto> ExplainTaskAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(Explain + ApiQuery.Path("tasks", name), () => WireJson.Default.TaskExplanationDto, ct);
+
+    public static Task<NodeExplanationDto> ExplainNodeAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(Explain + ApiQuery.Path("nodes", name), () => WireJson.Default.NodeExplanationDto, ct);
+
+    public static Task<PlacementPlanDto> PlanPlacementAsync(
+        this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
+        api.PlanPlacementAsync(spec, skipsAdmission: false, ct);
+
+    public static Task<PlacementPlanDto> PlanPlacementAsync(
+        this ApiClient api, ServiceSpecDto spec, bool skipsAdmission, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With($"{Explain}/services", ("skipAdmission", skipsAdmission ? "1" : null)),
+            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.PlacementPlanDto, ct);
+
+    public static Task<RebalanceDto> RebalanceAsync(
+        this ApiClient api, RebalanceRequestDto request, CancellationToken ct) =>
+        api.PostAsync(
+            "/swarmnet/v1/rebalance", ApiBody.Of(request, WireJson.Default.RebalanceRequestDto),
+            WireJson.Default.RebalanceDto, ct);
+
+    public static JsonNode? ToJson(ServiceExplanationDto value) =>
+        JsonSerializer.SerializeToNode(value, WireJson.Default.ServiceExplanationDto);
+
+    public static JsonNode? ToJson(TaskExplanationDto value) =>
+        JsonSerializer.SerializeToNode(value, WireJson.Default.TaskExplanationDto);
+
+    public static JsonNode? ToJson(NodeExplanationDto value) =>
+        JsonSerializer.SerializeToNode(value, WireJson.Default.NodeExplanationDto);
+
+    public static JsonNode? ToJson(PlacementPlanDto value) =>
+        JsonSerializer.SerializeToNode(value, WireJson.Default.PlacementPlanDto);
+
+    public static JsonNode? ToJson(RebalanceDto value) =>
+        JsonSerializer.SerializeToNode(value, WireJson.Default.RebalanceDto);
+}

@@ -1,0 +1,76 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Scheduling;
+
+internal static class RebalanceCommand
+{
+    public static CliCommand Build() => new(
+        "rebalance", "Move running tasks to new or recovered nodes, a few at a time. By default, all services are "
+        + "considered except those with a local volume or a bind mount, because that data does not move with a "
+        + "task. Tasks with the usage strategy also move off hot nodes. Services with the binpack or random strategy "
+        + "are not rebalanced.", RunAsync)
+    {
+        Examples = ["swarmnet rebalance --dry-run", "swarmnet rebalance --max-moves 3 web api"],
+        Usage = "[SERVICE...]",
+        MaxArguments = CliCommand.Unlimited,
+        Completes = ServiceClient.Kind,
+        Flags =
+        [
+            Flag.Switch("--dry-run", "Only show what would be moved"),
+            Flag.Text("--max-moves", "Maximum number of tasks moving at once, 1 to 1000 (default 10)", "uint"),
+            Flag.Format("table or json"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var request = new RebalanceRequestDto
+        {
+            Services = run.Arguments.Count == 0 ? null : run.Arguments,
+            MaxMoves = run.Count("--max-moves") is { } most ? (int)Math.Min(most, int.MaxValue) : null,
+            DryRun = run.IsOn("--dry-run") ? true : null,
+        };
+        var answer = await run.Api.RebalanceAsync(request, ct);
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(answer)));
+        else
+            Write(run, answer);
+        return ExitCode.Ok;
+    }
+
+    private static void Write(Invocation run, RebalanceDto answer)
+    {
+        var table = new TextTable();
+        table.Add("SERVICE", "TASK", "FROM", "TO", "WHY");
+        foreach (var move in answer.Moves)
+            table.Add(move.Service, $"{move.Service}.{move.Slot}", move.From, move.To, move.Why);
+        if (answer.Moves.Count > 0)
+            table.WriteTo(run.Out);
+        foreach (var left in answer.LeftAlone)
+            run.Error.WriteLine($"{left.Service} is skipped: {left.Why}");
+        if (answer.HotNodes is { Count: > 0 } hot)
+            run.Error.WriteLine("Still hot: "
+                + string.Join(", ", hot.Select(node => $"{node.Name} ({DecisionText.Percent(node.LoadPercent)})")));
+        if (answer.UnderWay > 0)
+            run.Error.WriteLine($"Already moving: {Tasks(answer.UnderWay)}, counted against --max-moves.");
+        run.Error.WriteLine(Summary(run, answer.Moves));
+    }
+
+    private static string Summary(Invocation run, IReadOnlyList<MoveDto> moves)
+    {
+        if (moves.Count == 0)
+            return "No tasks to move.";
+        var service = moves[0].Service.Split('/') is [var space, var name]
+            ? $"{name} --namespace {space}"
+            : moves[0].Service + (run.Address.Namespace is null ? "" : " --namespace default");
+        return run.IsOn("--dry-run")
+            ? $"{Tasks(moves.Count)} would be moved. Nothing was changed."
+            : $"{Tasks(moves.Count)} will be moved. Check progress: swarmnet service ps {service}";
+    }
+
+    private static string Tasks(int count) =>
+        count == 1 ? "1 task" : string.Create(CultureInfo.InvariantCulture, $"{count} tasks");
+}

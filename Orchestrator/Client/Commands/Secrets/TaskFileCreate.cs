@@ -1,0 +1,75 @@
+namespace Orchestrator.Client.Commands.Secrets;
+
+internal static class TaskFileCreate
+{
+    private const string Input = "-";
+
+    /// <param name="kind">secrets or configs</param>
+    public static CliCommand Build(ArgumentKind kind)
+    {
+        var word = kind.Word;
+        return new($"{word} create", $"Create a {word} from a file or stdin.", (run, ct) => RunAsync(run, kind, ct))
+        {
+            Examples =
+            [
+                $"swarmnet {word} create my_{word} ./file.txt",
+                $"printf '%s' \"$VALUE\" | swarmnet {word} create --label team=a my_{word} -",
+            ],
+            Usage = kind == TaskFileClient.Secret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
+            MinArguments = kind == TaskFileClient.Secret ? 1 : 2,
+            MaxArguments = 2,
+            Flags =
+            [
+                Flag.List("--label", "Label, key=value", alias: "-l"),
+                Flag.Text("--template-driver", "golang: expand templates such as {{.Service.Name}}", "driver"),
+                .. DriverFlags.Of(kind),
+            ],
+        };
+    }
+
+    private static async Task<int> RunAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
+    {
+        var plugin = DriverFlags.Read(run, kind);
+        var request = new TaskFileSpecDto
+        {
+            Name = run.Arguments[0],
+            Labels = run.Map("--label"),
+            Driver = plugin,
+            Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
+        };
+        if (plugin is null)
+            request.Data = await ReadAsync(run, kind.Word, run.Arguments[1], ct);
+        var answer = await run.Api.CreateFileAsync(kind, request, ct);
+        run.Out.WriteLine(answer.Id);
+        return ExitCode.Ok;
+    }
+
+    /// <param name="word">secret or config</param>
+    /// <param name="path">of a file, or <c>-</c> for the input</param>
+    public static async Task<byte[]> ReadAsync(Invocation run, string word, string path, CancellationToken ct)
+    {
+        var data = await ReadAsync(run, path, ct);
+        var limit = word == TaskFileClient.Secret.Word ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
+        // The daemon would hang up on a very large one before it could say so.
+        return data.Length < limit ? data : throw new CliException(
+            ExitCode.Failed, $"{word} data must be larger than 0 and less than {limit} bytes",
+            $"in {path}: {data.Length} bytes");
+    }
+
+    private static async Task<byte[]> ReadAsync(Invocation run, string path, CancellationToken ct)
+    {
+        try
+        {
+            if (path != Input)
+                return run.Context.ReadFile(path);
+            await using var input = run.Context.OpenInput();
+            using var data = new MemoryStream();
+            await input.CopyToAsync(data, ct);
+            return data.ToArray();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Usage($"cannot read the file: {e.Message}", $"in {path}");
+        }
+    }
+}

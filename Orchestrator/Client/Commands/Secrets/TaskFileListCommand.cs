@@ -1,0 +1,46 @@
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Commands.Secrets;
+
+internal static class TaskFileListCommand
+{
+    /// <summary>The same as Docker's.</summary>
+    private static readonly string[] OfSecrets = ["ID", "Name", "Driver", "CreatedAt", "UpdatedAt"];
+
+    private static readonly string[] OfConfigs = ["ID", "Name", "CreatedAt", "UpdatedAt"];
+
+    /// <param name="kind">secrets or configs</param>
+    public static CliCommand Build(ArgumentKind kind)
+    {
+        var word = kind.Word;
+        return new($"{word} ls", $"List the {word}s.", (run, ct) => RunAsync(run, kind, ct))
+        {
+            Examples = [$"swarmnet {word} ls", $"swarmnet {word} ls --filter label=team=a --format '{{{{.Name}}}}'"],
+            Flags = [Flag.Filter("id, label, name"), Flag.Format(), Flag.Quiet()],
+        };
+    }
+
+    private static async Task<int> RunAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
+    {
+        var files = (await run.Api.ListFilesAsync(kind, FilterSyntax.ToJson(run.Filters()), ct))
+            .OrderBy(file => file.Spec.Name, NaturalOrder.Instance).ToList();
+        if (run.IsOn("--quiet"))
+            foreach (var file in files)
+                run.Out.WriteLine(file.Id);
+        else
+            new ListView<TaskFileDto>(Columns(run.Now), kind == TaskFileClient.Secret ? OfSecrets : OfConfigs)
+                .Write(run.Out, files, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Column<TaskFileDto>[] Columns(DateTimeOffset now) =>
+    [
+        new("ID", "ID", file => file.Id),
+        new("Name", "NAME", file => file.Spec.Name ?? ""),
+        new("Driver", "DRIVER", file => file.Spec.Driver?.Name ?? ""),
+        new("CreatedAt", "CREATED", file => Ages.Ago(file.CreatedAt, now)),
+        new("UpdatedAt", "UPDATED", file => Ages.Ago(file.UpdatedAt, now)),
+        new("Labels", "LABELS", file => ShownWords.Labels(file.Spec.Labels)),
+    ];
+}

@@ -1,0 +1,53 @@
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.ServiceAccounts;
+
+internal static class ServiceAccountCommands
+{
+    public static CliCommand BuildCreate() => new(
+        "service-account create",
+        "Create a service account. The tasks of a service with --service-account NAME get tokens with its roles.",
+        CreateAsync)
+    {
+        Examples = ["swarmnet service-account create monitor --role viewer"],
+        Usage = "NAME",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Flags = [Flag.List("--role", "Role to grant: ROLE, ROLE:NAMESPACE or ROLE:* (required)", "role")],
+    };
+
+    public static CliCommand BuildList() => new("service-account ls", "List service accounts.", ListAsync)
+    {
+        Examples = ["swarmnet service-account ls"], Flags = [Flag.Format(), Flag.Quiet("Only print names")],
+    };
+
+    public static CliCommand BuildRemove() => new(
+        "service-account rm", "Remove service accounts. Their tokens stop working at once.",
+        (run, ct) => BatchRun.EachAsync(run, name => run.Api.RemoveServiceAccountAsync(name, ct)))
+    {
+        Examples = ["swarmnet service-account rm monitor"], Names = ServiceAccountClient.Kind,
+    };
+
+    private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
+    {
+        if (run.List("--role") is not { Count: > 0 } roles)
+            throw CliException.Usage("--role is required, such as --role viewer");
+        await run.Api.CreateServiceAccountAsync(new() { Name = run.Arguments[0], Roles = roles }, ct);
+        run.Out.WriteLine(run.Arguments[0]);
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var view = new ListView<ServiceAccountDto>(
+            [
+                new("Name", "NAME", account => account.Name),
+                new("Roles", "ROLES", account => string.Join(", ", account.Roles)),
+                new("Services", "SERVICES", account => string.Join(", ", account.Services)),
+            ],
+            ["Name", "Roles", "Services"]);
+        var format = run.IsOn("--quiet") ? "{{.Name}}" : run.Text("--format");
+        view.Write(run.Out, await run.Api.ListServiceAccountsAsync(ct), format);
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,93 @@
+using System.Globalization;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Commands.ServiceNames;
+
+internal static class ServiceNameCommands
+{
+    private static readonly string[] Shown = ["Name", "DnsName", "Network", "Address", "Ports", "Services", "Ready"];
+
+    public static CliCommand BuildList() => new("service-name ls", "List service names.", ListAsync)
+    {
+        Examples = ["swarmnet service-name ls", "swarmnet service-name ls --filter service=web"],
+        Flags = [Flag.Filter("label, name, service"), Flag.Format(), Flag.Quiet("Only print names")],
+    };
+
+    public static CliCommand BuildInspect() => new(
+        "service-name inspect", "Show the details of service names.",
+        (run, ct) => InspectRun.ShowAsync(
+            run,
+            name => NameSearch.WithHintAsync(run, ServiceNameClient.Kind, name, run.Api.InspectServiceNameAsync, ct),
+            name => WritePretty(run, name)))
+    {
+        Examples = ["swarmnet service-name inspect --pretty shop"],
+        Names = ServiceNameClient.Kind,
+        Flags = InspectRun.Flags("{{.FullName}}"),
+    };
+
+    public static CliCommand BuildRemove() => new(
+        "service-name rm", "Remove service names. Their services keep running.",
+        (run, ct) => BatchRun.EachAsync(run, async name =>
+        {
+            await NameSearch.WithHintAsync(run, ServiceNameClient.Kind, name, run.Api.RemoveServiceNameAsync, ct);
+            run.Out.WriteLine(name);
+        }))
+    {
+        Examples = ["swarmnet service-name rm shop"], Names = ServiceNameClient.Kind,
+    };
+
+    /// <summary><c>shop (10.0.1.7, 80:8080/tcp)</c></summary>
+    public static string Summary(ServiceNameDto name) =>
+        $"{name.Spec.DnsName} ({string.Join(", ", PortsOf(name).Prepend(AddressOf(name)))})";
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var view = new ListView<ServiceNameDto>(
+            [
+                new("ID", "ID", name => name.Id),
+                new("Name", "NAME", name => name.Spec.Name ?? ""),
+                new("DnsName", "DNS NAME", name => name.Spec.DnsName ?? ""),
+                new("Network", "NETWORK", name => name.Spec.Network ?? ""),
+                new("Address", "ADDRESS", AddressOf),
+                new("Ports", "PORTS", name => string.Join(", ", PortsOf(name))),
+                new("Services", "SERVICES", name => string.Join(", ", name.Spec.Services ?? [])),
+                new("Ready", "READY TASKS", ReadyOf),
+                new("Labels", "LABELS", name => ShownWords.Labels(name.Spec.Labels)),
+            ],
+            Shown);
+        var names = await run.Api.ListServiceNamesAsync(FilterSyntax.ToJson(run.Filters()), ct);
+        view.Write(run.Out, names, run.IsOn("--quiet") ? "{{.Name}}" : run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static void WritePretty(Invocation run, ServiceNameDto name)
+    {
+        var text = new PrettyText(run.Out);
+        text.Line("ID", name.Id);
+        text.Line("Name", name.Spec.Name);
+        text.Map("Labels", name.Spec.Labels);
+        text.Line("Created", Ages.Ago(name.CreatedAt, run.Now));
+        text.Line("DNS name", $"{name.Spec.DnsName}, {name.FullName}");
+        text.Line("Network", name.Spec.Network);
+        text.Line("Address", AddressOf(name));
+        text.List("Ports", PortsOf(name));
+        text.List("Services", name.Spec.Services);
+        text.Line("Ready tasks", ReadyOf(name));
+        text.Line("Publish not ready", name.Spec.PublishNotReady ? "yes" : null);
+        text.Line("Balancing", name.Spec.BySource ? "by source address" : null);
+        foreach (var warning in name.Warnings)
+            text.Line("Warning", warning);
+    }
+
+    private static string AddressOf(ServiceNameDto name) =>
+        name.Spec.ExternalName is { } host ? $"CNAME {host}"
+        : name.Spec.Headless ? "headless"
+        : string.Join(", ", name.Addresses);
+
+    private static string ReadyOf(ServiceNameDto name) =>
+        name.Spec.ExternalName is null ? name.ReadyTasks.ToString(CultureInfo.InvariantCulture) : "";
+
+    private static IEnumerable<string> PortsOf(ServiceNameDto name) =>
+        (name.Spec.Ports ?? []).Select(ServiceNamePortSyntax.Format);
+}

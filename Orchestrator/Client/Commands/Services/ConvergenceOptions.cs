@@ -1,0 +1,32 @@
+using System.CommandLine;
+using Orchestrator.Client.Convergence;
+
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>-d, -q and --timeout: whether and how long to watch what comes of a change.</summary>
+internal static class ConvergenceOptions
+{
+    public static IEnumerable<Option> Flags() =>
+    [
+        Flag.Switch("--detach", "Return immediately instead of waiting for convergence", "-d"),
+        Flag.Switch("--quiet", "Do not show progress while waiting", "-q"),
+        Flag.Text("--timeout", "Maximum time to wait for convergence; exits with code 6 on timeout", "duration"),
+    ];
+
+    /// <param name="service">id or name</param>
+    public static async Task<int> WatchAsync(Invocation run, string service, bool isRollback, CancellationToken ct)
+    {
+        if (run.IsOn("--detach"))
+            return ExitCode.Ok;
+        await run.Out.FlushAsync(ct);
+        var printer = run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context);
+        return await new ConvergenceWatcher(run, printer).WatchAsync(service, isRollback, Timeout(run), ct);
+    }
+
+    /// <summary>Read before anything is sent, so that a misspelt one has no effect.</summary>
+    public static TimeSpan? Timeout(Invocation run)
+    {
+        var nanoseconds = run.Parse("--timeout", DurationSyntax.ParseNanoseconds);
+        return nanoseconds is { } time ? TimeSpan.FromTicks(time / TimeSpan.NanosecondsPerTick) : null;
+    }
+}

@@ -1,0 +1,58 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>What the creation of a service would come to; nothing is written.</summary>
+internal static class DryRun
+{
+    private const int MostNodes = 20;
+
+    public static async Task<int> RunAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var plan = await ServiceUpdateCalls.PlanAsync(run, spec, ct);
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(plan)));
+        else
+            Write(run.Out, plan);
+        return plan.Placed == plan.Tasks ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    private static void Write(TextWriter output, PlacementPlanDto plan)
+    {
+        output.WriteLine($"Nothing was created. {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} "
+            + "can be scheduled now"
+            + (plan.Next.Strategy == "random" ? "; with the random strategy, the actual placement may differ" : ""));
+        if (plan.Nodes.Count > 0)
+            WriteNodes(output, plan.Nodes);
+        if (plan.Placed < plan.Tasks)
+        {
+            output.WriteLine();
+            output.WriteLine($"Next task after these: {DecisionText.Sentence(plan.Next)}");
+            WritePushedOut(output, plan.PushedOut ?? []);
+        }
+        DecisionText.Write(output, plan.Next);
+    }
+
+    private static void WritePushedOut(TextWriter output, IReadOnlyList<PushedOutDto> made)
+    {
+        foreach (var one in made.Take(MostNodes))
+            output.WriteLine($"A task on {one.Name} would preempt: {string.Join(", ", one.Tasks)}");
+        if (made.Count > MostNodes)
+            output.WriteLine($"and {made.Count - MostNodes} more would preempt other tasks");
+    }
+
+    private static void WriteNodes(TextWriter output, IReadOnlyList<PlannedNodeDto> nodes)
+    {
+        output.WriteLine();
+        var table = new TextTable();
+        table.Add("NODE", "NEW TASKS");
+        foreach (var node in nodes.Take(MostNodes))
+            table.Add(node.Name, node.Tasks.ToString(CultureInfo.InvariantCulture));
+        table.WriteTo(output);
+        if (nodes.Count > MostNodes)
+            output.WriteLine($"and {nodes.Count - MostNodes} more");
+    }
+}

@@ -1,0 +1,62 @@
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>An older daemon ignores the fields and parameters of pods, so the client checks for them first.</summary>
+internal static class PodClient
+{
+    private const int PodsFormat = 14;
+
+    /// <summary>Sends no request for a spec that uses no pod feature.</summary>
+    public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
+        (NewestOptionOf(spec), FeatureOf(spec.TaskTemplate)) switch
+        {
+            (null or { RequiredFormat: PodsFormat }, { } feature) => api.RequirePodsAsync(feature, ct),
+            ({ } option, _) => api.RequireFormatAsync(option.RequiredFormat, option.Flag, ct),
+            _ => Task.CompletedTask,
+        };
+
+    public static Task RequirePodsAsync(this ApiClient api, string feature, CancellationToken ct) =>
+        api.RequireFormatAsync(PodsFormat, feature, ct);
+
+    /// <param name="format">the log format that came with the feature, from 14 on</param>
+    public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
+    {
+        try
+        {
+            var features = await api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct);
+            if (Math.Max(features.Format, features.Pods ? PodsFormat : 0) >= format)
+                return;
+        }
+        catch (CliException e) when (e.Status is 404 or 501)
+        {
+            // An older daemon has no such route.
+        }
+        throw new CliException(
+            ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
+    }
+
+    private static string? FeatureOf(TaskSpecDto? task) => task switch
+    {
+        { Pod.Containers.Count: > 0 } => "init containers and sidecars",
+        { ContainerSpec.Mounts: { } mounts }
+            when mounts.Any(mount => mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver) =>
+            "scratch volumes",
+        { ContainerSpec: { } container } when HasVariable(container.Secrets) || HasVariable(container.Configs) =>
+            "secrets and configs as environment variables",
+        { ContainerSpec.Mounts: { } mounts } when mounts.Any(mount =>
+            mount.VolumeOptions?.Labels?.GetValueOrDefault(ContainerOptions.WorldWritableLabel) == "true") =>
+            "world-writable volumes",
+        _ => null,
+    };
+
+    private static ServiceOption? NewestOptionOf(ServiceSpecDto spec) => ServiceOptions.All.Where(option =>
+        option.RequiredFormat >= PodsFormat && spec.Labels?.GetValueOrDefault(option.Label) is { } text
+        && option.IsActive(text)).MaxBy(option => option.RequiredFormat);
+
+    private static bool HasVariable(IReadOnlyList<INamedFile>? files) =>
+        files?.Any(file => file.File?.Name?.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal) == true)
+        == true;
+}

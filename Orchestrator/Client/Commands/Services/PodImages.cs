@@ -1,0 +1,84 @@
+using Orchestrator.Client.Credentials;
+using Orchestrator.Client.Specs;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>Pins the images of init containers and sidecars by the rules of <see cref="ImageChoice"/>.</summary>
+internal static class PodImages
+{
+    /// <returns>by container name</returns>
+    public static IReadOnlyDictionary<string, string?> Of(ServiceSpecDto? spec) =>
+        (spec?.PodContainers() ?? []).ToDictionary(one => one.Name!, one => one.ContainerSpec?.Image);
+
+    /// <param name="before">from <see cref="Of"/>, before the spec was changed</param>
+    /// <param name="auth">used only for the images of its own registry</param>
+    /// <returns>the credentials to store: these, or else those of the first other image that has some</returns>
+    public static async Task<string?> PinAsync(
+        Invocation run, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
+        CancellationToken ct)
+    {
+        if (auth == RegistryCredentials.None)
+            auth = await FindCredentialsAsync(run, spec, ct) ?? auth;
+        var when = ImageFlags.WhenToResolve(run);
+        foreach (var member in spec.PodContainers())
+        {
+            // The view has no placement, so the task's platforms stay those of the main image.
+            var view = new ServiceSpecDto
+            {
+                Labels = member.Options, TaskTemplate = new TaskSpecDto { ContainerSpec = member.ContainerSpec },
+            };
+            var (container, old) = (view.Container(), before.GetValueOrDefault(member.Name!));
+            var isNamed = container.Image != old;
+            var isOther = old is null || ImageChoice.Tagged(container.Image) != ImageChoice.Tagged(old);
+            if (when == ImageFlags.Changed && !isOther)
+                container.Image = old;
+            var resolves = when switch
+            {
+                null => isNamed && await ImageChoice.CanResolveAsync(run, view, ct),
+                ImageFlags.Always => true,
+                ImageFlags.Changed => isOther,
+                _ => false,
+            };
+            var ownAuth = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] own ? own : null;
+            if (resolves)
+                await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isOther ? null : old, ct);
+        }
+        return auth;
+    }
+
+    /// <summary>For an update of one container. A service stores one registry's, and the main image comes first.
+    /// </summary>
+    /// <returns>null: those that are stored stay</returns>
+    public static async Task<string?> CredentialsAsync(
+        Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
+    {
+        var (main, own) = (spec.Container().Image, member.ContainerSpec?.Image);
+        var hasOneRegistry = RegistryOf(main) == RegistryOf(own);
+        if (!hasOneRegistry && RegistryOf(main) is { } registry
+            && await new CredentialStore(run.Context).FindAsync(registry, ct) is { } found)
+        {
+            run.Error.WriteLine($"Warning: container {member.Name} gets no credentials: a service stores those of one "
+                + $"registry, and the main image uses {registry}");
+            return found.ToHeader();
+        }
+        var auth = await ImageChoice.CredentialsAsync(run, own, ct);
+        if (auth == RegistryCredentials.None)
+            return null;
+        if (!hasOneRegistry)
+            run.Error.WriteLine(
+                $"Warning: the credentials of {RegistryOf(own)} replace any that are stored for the main image");
+        return auth;
+    }
+
+    private static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
+
+    private static async Task<string?> FindCredentialsAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        foreach (var member in spec.PodContainers())
+            if (ImageName.TryParse(member.ContainerSpec?.Image, out var image)
+                && await new CredentialStore(run.Context).FindAsync(image.Registry, ct) is { } found)
+                return found.ToHeader();
+        return null;
+    }
+}

@@ -1,0 +1,36 @@
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>What becomes of an update that waits after its first tasks, or failed.</summary>
+internal static class ServiceDecision
+{
+    public static CliCommand BuildPromote() => Build(
+        "promote", "Continue an update that is paused or is waiting after its canary tasks (--update-canary).",
+        isBack: false);
+
+    public static CliCommand BuildAbort() => Build(
+        "abort", "Cancel an update that is in progress or paused, and roll all tasks back.",
+        isBack: true);
+
+    private static CliCommand Build(string verb, string summary, bool isBack) =>
+        new($"service {verb}", summary, (run, ct) => RunAsync(run, isBack, ct))
+    {
+        Examples = [$"swarmnet service {verb} web"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags = ConvergenceOptions.Flags(),
+    };
+
+    private static async Task<int> RunAsync(Invocation run, bool isBack, CancellationToken ct)
+    {
+        ConvergenceOptions.Timeout(run);
+        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        if (isBack)
+            ServiceUpdateCalls.Warn(run, (await run.Api.AbortUpdateAsync(service, ct))?.Warnings);
+        else
+            await run.Api.PromoteUpdateAsync(service, ct);
+        run.Out.WriteLine(run.Arguments[0]);
+        return await ConvergenceOptions.WatchAsync(run, service.Id, isBack, ct);
+    }
+}

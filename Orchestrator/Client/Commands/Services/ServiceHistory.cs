@@ -1,0 +1,50 @@
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Services;
+
+internal static class ServiceHistory
+{
+    public static CliCommand Build() => new(
+        "service history", "List the stored revisions of a service and the changes in each.", RunAsync)
+    {
+        Examples = ["swarmnet service history web", "swarmnet service rollback --to 3 web"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags = [Flag.Format("table or json")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        var revisions = await run.Api.ListRevisionsAsync(service.Id, ct);
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(ServiceClient.ToJson(revisions)));
+        else
+            Write(run, revisions);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>Newest first; each change has a line of its own.</summary>
+    private static void Write(Invocation run, IReadOnlyList<RevisionDto> revisions)
+    {
+        var table = new TextTable();
+        table.Add("REVISION", "MADE", "RUNNING", "CHANGE");
+        foreach (var revision in revisions.Reverse())
+        {
+            string[] changes = revision.Changes is { Count: > 0 } all ? [.. all.Select(SpecChanges.Line)]
+                : [revision.Changes is null ? $"image {ShownWords.Image(revision.Image, false)}" : "none"];
+            table.Add(
+                Invariantly.Text(revision.Number) + (revision.Current ? " *" : ""),
+                Ages.Ago(revision.CreatedAt, run.Now),
+                Invariantly.Text((ulong)revision.Running), changes[0]);
+            foreach (var change in changes[1..])
+                table.Add("", "", "", change);
+            if (revision.MadeBy is { } maker)
+                table.Add("", "", "", $"by {maker}");
+        }
+        table.WriteTo(run.Out);
+    }
+}

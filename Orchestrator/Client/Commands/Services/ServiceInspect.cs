@@ -1,0 +1,48 @@
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.ServiceNames;
+
+namespace Orchestrator.Client.Commands.Services;
+
+internal static class ServiceInspect
+{
+    public static CliCommand Build() => new("service inspect", "Show the details of services.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet service inspect --pretty web",
+            "swarmnet service inspect web --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}'",
+        ],
+        Names = ServiceClient.Kind,
+        Flags = InspectRun.Flags("{{.Spec.Name}}"),
+    };
+
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var networks = new Dictionary<string, string>(StringComparer.Ordinal);
+        IReadOnlyList<ServiceNameDto> names = [];
+        return InspectRun.ShowAsync(
+            run,
+            async name =>
+            {
+                var document = await NameSearch.WithHintAsync(
+                    run, ServiceClient.Kind, name, run.Api.InspectServiceAsync, ct);
+                var json = document.Json;
+                var hasNetworks = json["Endpoint"]?["VirtualIPs"] is not null
+                    || json["Spec"]?["TaskTemplate"]?["Networks"] is not null;
+                if (run.IsOn("--pretty") && hasNetworks && networks.Count == 0)
+                {
+                    foreach (var network in await run.Api.ListNetworksAsync(null, ct))
+                        networks[network.Id] = network.Name;
+                    names = await run.Api.ListVisibleServiceNamesAsync(null, ct);
+                }
+                return document;
+            },
+            service =>
+            {
+                PrettyService.Write(run.Out, service, id => networks.GetValueOrDefault(id, id), run.Now);
+                new PrettyText(run.Out).List("Service Names", names
+                    .Where(name => name.Spec.Services!.Contains(service.Spec.Name, StringComparer.OrdinalIgnoreCase))
+                    .Select(ServiceNameCommands.Summary));
+            });
+    }
+}

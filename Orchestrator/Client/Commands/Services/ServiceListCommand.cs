@@ -1,0 +1,81 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Gateway;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Services;
+
+internal static class ServiceListCommand
+{
+    private static readonly string[] Shown = ["ID", "Name", "Mode", "Replicas", "Image", "Ports"];
+
+    public static CliCommand Build() => new("service ls", "List the services.", RunAsync)
+    {
+        Examples =
+            ["swarmnet service ls", "swarmnet service ls --filter label=tier=web --format '{{.Name}}: {{.Replicas}}'"],
+        Flags = [Flag.Filter("id, label, mode, name"), Flag.Format(), Flag.Quiet(), Flag.NoTrunc()],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var withStatus = !run.IsOn("--quiet");
+        Write(run, await run.Api.ListServicesAsync(FilterSyntax.ToJson(run.Filters()), withStatus, ct));
+        return ExitCode.Ok;
+    }
+
+    public static void Write(Invocation run, IReadOnlyList<ServiceDto> found)
+    {
+        var inFull = run.IsOn("--no-trunc");
+        var services = found.OrderBy(service => service.Spec.Name, NaturalOrder.Instance).ToList();
+        var hasUrls = services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0);
+        if (run.IsOn("--quiet"))
+            foreach (var service in services)
+                run.Out.WriteLine(ShownWords.Id(service.Id, inFull));
+        else
+            new ListView<ServiceDto>(Columns(inFull), hasUrls ? [.. Shown, "URLs"] : Shown)
+                .Write(run.Out, services, run.Text("--format"));
+    }
+
+    private static Column<ServiceDto>[] Columns(bool inFull) =>
+    [
+        new("ID", "ID", service => ShownWords.Id(service.Id, inFull)),
+        new("Name", "NAME", service => service.Spec.Name ?? ""),
+        new("Mode", "MODE", service => ServiceText.Mode(service.Spec.Mode)),
+        new("Replicas", "REPLICAS", ServiceText.Replicas),
+        new("Image", "IMAGE", service => ShownWords.Image(service.Spec.TaskTemplate?.ContainerSpec?.Image, inFull)),
+        new("Ports", "PORTS", ShownPorts.OfService),
+        new("URLs", "URLS", service => ServiceUrls.Column(service.Spec, inFull)),
+        new("UpdateState", "UPDATE", service => service.UpdateStatus?.State ?? ""),
+        new("CreatedAt", "CREATED AT", service =>
+            service.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
+    ];
+}
+
+/// <summary>How a service is described in a word.</summary>
+internal static class ServiceText
+{
+    public static string Mode(ServiceModeDto? mode) => (mode switch
+    {
+        { Global: not null } => ModeNames.Global,
+        { ReplicatedJob: not null } => ModeNames.ReplicatedJob,
+        { GlobalJob: not null } => ModeNames.GlobalJob,
+        _ => ModeNames.Replicated,
+    }).Replace('-', ' ');
+
+    /// <summary>Running of wanted: <c>2/3</c>.</summary>
+    public static string Replicas(ServiceDto service)
+    {
+        var status = service.ServiceStatus
+            ?? new ServiceStatusDto { DesiredTasks = service.Spec.Mode?.Replicated?.Replicas ?? 0 };
+        var text = string.Create(CultureInfo.InvariantCulture, $"{status.RunningTasks}/{status.DesiredTasks}");
+        if (service.Spec.Mode?.ReplicatedJob is { } job)
+            text += string.Create(
+                CultureInfo.InvariantCulture, $" ({status.CompletedTasks}/{job.TotalCompletions ?? 1} completed)");
+        if (AutoscaledService.PolicyOf(service.Spec) is { } policy)
+            text += string.Create(CultureInfo.InvariantCulture, $" (auto {policy.Min}-{policy.Max})");
+        if (service.Spec.TaskTemplate?.Placement?.MaxReplicas is { } most and > 0)
+            text += string.Create(CultureInfo.InvariantCulture, $" (max {most} per node)");
+        return text;
+    }
+}

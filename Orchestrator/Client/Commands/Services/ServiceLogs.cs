@@ -1,0 +1,64 @@
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Logs;
+
+namespace Orchestrator.Client.Commands.Services;
+
+internal static class ServiceLogs
+{
+    public static CliCommand Build() =>
+        new("service logs", "Show the logs of all tasks of a service, or of one task.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet service logs --follow web", "swarmnet service logs --tail 100 --since 10m --timestamps web",
+            "swarmnet service logs --task 2 --grep timeout web", "swarmnet service logs --container migrate web",
+        ],
+        Usage = "SERVICE|TASK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags =
+        [
+            .. LogView.Flags(),
+            Flag.Text("--task", "Only show logs of the tasks with this slot, node or ID", "task"),
+        ],
+    };
+
+    /// <summary>A service by name first, then a task by id.</summary>
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var lines = LogView.Selection(run) with { Task = run.Text("--task") };
+        var (target, service) = await FindAsync(run, run.Arguments[0], ct);
+        return await LogView.ShowAsync(run, target, lines, [service], ct);
+    }
+
+    private static async Task<(LogTarget Target, ServiceDto Service)> FindAsync(
+        Invocation run, string name, CancellationToken ct)
+    {
+        try
+        {
+            var service = await NameSearch.ServiceAsync(run, name, ct);
+            return (new LogTarget(LogScope.Service, service.Id), service);
+        }
+        catch (CliException notFound) when (notFound.ExitCode == ExitCode.NotFound)
+        {
+            return await FindTaskAsync(run, name, notFound, ct);
+        }
+    }
+
+    private static async Task<(LogTarget Target, ServiceDto Service)> FindTaskAsync(
+        Invocation run, string name, CliException notFound, CancellationToken ct)
+    {
+        try
+        {
+            var task = await run.Api.GetTaskAsync(name, ct);
+            var service = await NameSearch.ServiceAsync(run, task.ServiceId ?? "", ct);
+            return (new LogTarget(LogScope.Task, task.Id), service);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            throw new CliException(
+                ExitCode.NotFound, $"there is no service or task \"{name}\"", notFound.Where, notFound.Fix);
+        }
+    }
+}

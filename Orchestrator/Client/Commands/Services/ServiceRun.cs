@@ -1,0 +1,32 @@
+using Orchestrator.Client.Specs;
+
+namespace Orchestrator.Client.Commands.Services;
+
+internal static class ServiceRun
+{
+    public static CliCommand Build() =>
+        new("service run", "Run a job again, and wait for it to finish.", RunAsync)
+    {
+        Examples = ["swarmnet service run backup", "swarmnet service run -d backup && swarmnet service wait backup"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags = ConvergenceOptions.Flags(),
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        ConvergenceOptions.Timeout(run);
+        var name = run.Arguments[0];
+        var service = await NameSearch.ServiceAsync(run, name, ct);
+        if (service.JobStatus is null)
+            throw new CliException(
+                ExitCode.Failed, $"service {name} is not a job: its tasks run until it is removed", null,
+                $"Replace its tasks: swarmnet service update --force {name}");
+        service.Spec.Task().ForceUpdate++;
+        await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, auth: null, ct);
+        run.Out.WriteLine(name);
+        return await ConvergenceOptions.WatchAsync(run, service.Id, isRollback: false, ct);
+    }
+}

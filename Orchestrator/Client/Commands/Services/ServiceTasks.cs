@@ -1,0 +1,33 @@
+using Orchestrator.Client.Commands.Tasks;
+
+namespace Orchestrator.Client.Commands.Services;
+
+internal static class ServiceTasks
+{
+    public static CliCommand Build() => new(
+        "service ps", "List the tasks of services, with the reason for any that are not running.", RunAsync)
+    {
+        Examples = ["swarmnet service ps web",
+            "swarmnet service ps web --filter desired-state=running --format '{{.Name}} {{.Node}}'"],
+        Names = ServiceClient.Kind,
+        Flags =
+        [
+            Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
+            Flag.Quiet("Only print task IDs"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var filters = run.Filters("id", "name", "node", "desired-state", "label").ToList();
+        var services = new List<string>();
+        var exitCode =
+            await BatchRun.EachAsync(
+                run, async name => services.Add((await NameSearch.ServiceAsync(run, name, ct)).Id));
+        if (services.Count == 0)
+            return exitCode;
+        filters.AddRange(services.Select(id => new KeyValuePair<string, string>("service", id)));
+        TaskRows.Write(run, await TaskListing.RowsAsync(run, filters, !run.IsOn("--no-resolve"), ct));
+        return exitCode;
+    }
+}

@@ -1,0 +1,69 @@
+using Orchestrator.Client.Commands.Scheduling;
+
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>Sends a service spec, prints the warnings of the response, and adds hints to errors.</summary>
+internal static class ServiceUpdateCalls
+{
+    /// <param name="auth">credentials for the image's registry; null: those that are stored stay</param>
+    public static async Task UpdateAsync(
+        Invocation run, ServiceDto service, bool rollback, string? auth, CancellationToken ct)
+    {
+        await run.Api.RequirePodsAsync(service.Spec, ct);
+        var answer = await WithPublishHintAsync(
+            service.Spec, () => run.Api.UpdateServiceAsync(service, rollback, auth, ct));
+        Warn(run, answer.Warnings);
+    }
+
+    public static async Task<string> CreateAsync(
+        Invocation run, ServiceSpecDto spec, string? auth, CancellationToken ct)
+    {
+        await run.Api.RequirePodsAsync(spec, ct);
+        var answer = await WithPublishHintAsync(spec, () => run.Api.CreateServiceAsync(spec, auth, ct));
+        Warn(run, answer.Warnings);
+        return answer.Id;
+    }
+
+    /// <summary>What another specification would come to.</summary>
+    public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation run, ServiceDto service, CancellationToken ct)
+    {
+        await run.Api.RequirePodsAsync(service.Spec, ct);
+        var plan = await WithPublishHintAsync(
+            service.Spec, () => run.Api.CompareServiceAsync(service, skipsAdmission: false, ct));
+        Warn(run, plan.Warnings);
+        return plan;
+    }
+
+    /// <summary>Where its tasks would go.</summary>
+    public static async Task<PlacementPlanDto> PlanAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        await run.Api.RequirePodsAsync(spec, ct);
+        var plan = await WithPublishHintAsync(spec, () => run.Api.PlanPlacementAsync(spec, ct));
+        Warn(run, plan.Warnings);
+        return plan;
+    }
+
+    public static void Warn(Invocation run, IReadOnlyList<string>? warnings)
+    {
+        run.ShownWarnings.UnionWith(warnings ?? []);
+        foreach (var warning in warnings ?? [])
+            run.Error.WriteLine($"Warning: {warning}");
+    }
+
+    /// <summary>Where no port can be published on every node, it can on the hosts that run a task: say how.</summary>
+    private static async Task<T> WithPublishHintAsync<T>(ServiceSpecDto spec, Func<Task<T>> send)
+    {
+        try
+        {
+            return await send();
+        }
+        catch (CliException e) when (e.Code == ErrorCodes.IngressUnavailable
+            && spec.EndpointSpec?.Ports?.FirstOrDefault(port => port.PublishMode == "ingress") is { } port)
+        {
+            var published = port.PublishedPort == 0 ? "" : $"published={port.PublishedPort},";
+            throw new CliException(
+                e.ExitCode, e.Message, e.Where,
+                $"Publish the port in host mode: --publish {published}target={port.TargetPort},mode=host");
+        }
+    }
+}

@@ -1,0 +1,66 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Services;
+
+internal static class ServiceWait
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+
+    public static CliCommand Build() => new(
+        "service wait", "Wait for the latest run of a job to finish, and print its exit code: 0, or the code of the "
+        + "last failed task.", RunAsync)
+    {
+        Examples = ["swarmnet service wait migrate", "swarmnet service wait --exit-code --timeout 10m migrate"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags =
+        [
+            Flag.Switch("--exit-code", "Exit with the job's exit code (default: 0 on success, 1 on failure)"),
+            Flag.Text("--timeout", "Maximum time to wait for the job; exits with code 6 on timeout", "duration"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var timeout = ConvergenceOptions.Timeout(run);
+        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        if (service.JobStatus is null)
+            throw new CliException(ExitCode.Failed,
+                $"service {service.Spec.Name} is not a job: it runs until it is removed", null,
+                $"See whether all of its tasks run: swarmnet service ps {service.Spec.Name}");
+        var code = 0;
+        var poller = new Poller(run.Context.Clock, Period, run.Error.WriteLine);
+        var hasEnded = await poller.WithinAsync(timeout, async token =>
+        {
+            if (EndedRun(service) is null)
+                service = await NameSearch.ServiceAsync(run, service.Id, token);
+            if (EndedRun(service) is { Outcome: not "complete" } failed)
+                code = await CodeAsync(run, service, failed.Number, token);
+            return EndedRun(service) is not null;
+        }, ct);
+        if (!hasEnded)
+            throw new CliException(ExitCode.NotConverged, $"job {service.Spec.Name} did not finish in time", null,
+                $"The job continues in the background. See: swarmnet service ps {service.Spec.Name}");
+        var last = EndedRun(service)!;
+        run.Out.WriteLine(code.ToString(CultureInfo.InvariantCulture));
+        if (last.Outcome == "complete")
+            return ExitCode.Ok;
+        run.Error.WriteLine($"Run {last.Number} of {service.Spec.Name} {last.Outcome}: {last.Message}");
+        return run.IsOn("--exit-code") && code is > 0 and < 256 ? code : ExitCode.Failed;
+    }
+
+    private static JobRunDto? EndedRun(ServiceDto service) =>
+        service.JobStatus is { Runs: [.., { EndedAt: not null } last] } job && last.Number == job.JobIteration.Index
+            ? last
+            : null;
+
+    /// <summary>Of the task that failed last; 1 when that one never ran, or was not to blame.</summary>
+    private static async Task<int> CodeAsync(Invocation run, ServiceDto service, ulong number, CancellationToken ct) =>
+        (await run.Api.ListTasksAsync([new("service", service.Id)], ct))
+            .Where(task => task.JobIteration?.Index == number && task.Status.State is "failed" or "rejected")
+            .MaxBy(task => task.UpdatedAt)?.Status.ContainerStatus?.ExitCode is > 0 and var code ? code : 1;
+}

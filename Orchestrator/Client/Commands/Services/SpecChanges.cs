@@ -1,0 +1,39 @@
+using Orchestrator.Client.Commands.Scheduling;
+
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>Differences of specifications for people, a line each.</summary>
+internal static class SpecChanges
+{
+    private const int LongestValue = 60;
+
+    public static void Write(TextWriter output, ServiceChangeDto plan)
+    {
+        if (plan.Changes.Count == 0 && !plan.RunsAgain)
+        {
+            output.WriteLine("Nothing would change.");
+            return;
+        }
+        foreach (var change in plan.Changes)
+            output.WriteLine(Line(change));
+        output.WriteLine(plan.RunsAgain
+            ? "Nothing was changed. The job would run again."
+            : $"Nothing was changed. {plan.Replaced} of {DecisionText.Count(plan.Tasks, "task")} would be replaced.");
+    }
+
+    /// <summary><c>Image: app:1 -> app:2</c>, by the last two parts of the field's name where nothing better is said.
+    /// </summary>
+    public static string Line(SpecChangeDto change)
+    {
+        var parts = change.Field.Split('.');
+        var field = change.Subject ?? string.Join('.', parts[Math.Max(0, parts.Length - 2)..]);
+        return change switch
+        {
+            { Before: { } before, After: { } after } => $"{field}: {Short(before)} -> {Short(after)}",
+            { After: { } after } => $"{field}: + {Short(after)}",
+            _ => $"{field}: - {Short(change.Before ?? "")}",
+        };
+    }
+
+    private static string Short(string value) => ShownWords.Truncate(value, LongestValue);
+}

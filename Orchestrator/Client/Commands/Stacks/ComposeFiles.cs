@@ -1,0 +1,90 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Which Compose files a command reads, and how what is wrong with them is told.</summary>
+internal static class ComposeFiles
+{
+    public const string Profiles = "--profile";
+
+    private const string Files = "--compose-file";
+
+    /// <summary>Where none is named: the first of these that is there.</summary>
+    private static readonly string[] Usual =
+        ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+
+    public static Option FileFlag => Flag.List(
+        Files, "Compose file, Kubernetes manifest, folder of manifests, or - for standard input; later Compose files "
+            + $"override earlier ones (default {Usual[0]} or another standard name)", "file", "-c");
+
+    public static Option ProfileFlag => Flag.List(
+        Profiles, "Enable the services of a Compose profile; '*' enables all profiles", "profile");
+
+    public static InputFiles Of(Invocation run) => new(run.Context, run.List(Files));
+
+    /// <summary>Warnings are told, and all errors together thrown.</summary>
+    public static StackPlan Plan(Invocation run, InputFiles files, string stack, bool builds, string space)
+    {
+        var input = InputOf(files, stack) with
+        {
+            Profiles = [.. run.List(Profiles)], Builds = builds, Namespace = space,
+        };
+        var plan = Read(run, () => StackPlanner.Plan(input), areManifests: false);
+        Tell(run, plan.Warnings);
+        return plan;
+    }
+
+    /// <inheritdoc cref="StackPlanner.Merge"/>
+    public static string Merge(Invocation run, InputFiles files, bool variablesStay) =>
+        Read(run, () => StackPlanner.Merge(InputOf(files, stack: ""), variablesStay), areManifests: false);
+
+    public static void Tell(Invocation run, IEnumerable<ComposeProblem> warnings)
+    {
+        foreach (var warning in warnings)
+            run.Error.WriteLine(warning);
+    }
+
+    public static CliException Refusal(int exitCode, IReadOnlyCollection<ComposeProblem> errors, bool areManifests) =>
+        new(exitCode,
+            $"{DecisionText.Count(errors.Count, "error")} in the {(areManifests ? "manifests" : "Compose files")}, "
+                + "so nothing was sent",
+            string.Join('\n', errors));
+
+    /// <summary>Turns the problems of the files into the command's warnings and error.</summary>
+    public static T Read<T>(Invocation run, Func<T> read, bool areManifests)
+    {
+        try
+        {
+            return read();
+        }
+        catch (ComposeException e)
+        {
+            Tell(run, e.Problems.Where(problem => !problem.IsError));
+            throw Refusal(ExitCode.Usage, [.. e.Problems.Where(problem => problem.IsError)], areManifests);
+        }
+    }
+
+    private static ComposeInput InputOf(InputFiles files, string stack) =>
+        files.ToInput(stack, files.Named.Count > 0 ? files.Named : [FindUsual(files)]);
+
+    private static string FindUsual(InputFiles files) =>
+        Array.Find(Usual, name => IsThere(files, files.FullPath(name)))
+            ?? throw CliException.Usage(
+                "no Compose file found", $"in {files.Context.Folder}: {string.Join(", ", Usual)}",
+                $"Specify a file with {Files} FILE, or - for standard input");
+
+    /// <summary>Also when it cannot be read: why is told when it has to be.</summary>
+    private static bool IsThere(InputFiles files, string path)
+    {
+        try
+        {
+            return files.Read(path) is not null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return true;
+        }
+    }
+}

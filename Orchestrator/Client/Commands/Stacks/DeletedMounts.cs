@@ -1,0 +1,49 @@
+using System.Text;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>
+/// A bind mount keeps a deleted file or folder, even if its path exists again, as after a checkout. Only the mount
+/// tables of the processes on this host show that.
+/// </summary>
+internal static class DeletedMounts
+{
+    private const string Suffix = "//deleted";
+
+    public static void Warn(Invocation run, StackSteps steps)
+    {
+        var mounts = (
+            from step in steps.Services
+            where !step.IsChange
+            from mount in step.Wanted.Mounts()
+            where steps.ProjectPaths.ContainsKey(mount.Source ?? "")
+            select new { step.Name, Source = mount.Source!.TrimEnd('/'), Target = mount.Target?.TrimEnd('/') })
+            .ToList();
+        if (mounts.Count == 0)
+            return;
+        // The fourth field is the source within its file system, and the fifth is the mount point.
+        var deleted = (run.Context.ListFolder("/proc") ?? []).Where(name => name.All(char.IsAsciiDigit))
+            .SelectMany(process => LinesOf(run, process)).Select(line => line.Split(' '))
+            .Where(fields => fields.Length > 4 && fields[3].EndsWith(Suffix, StringComparison.Ordinal))
+            .ToLookup(fields => Unescape(fields[4]), fields => Unescape(fields[3][..^Suffix.Length]));
+        foreach (var mount in mounts)
+            if (deleted[mount.Target ?? ""].Any(root => mount.Source.EndsWith(root, StringComparison.Ordinal)))
+                run.Error.WriteLine($"Warning: {mount.Source} was deleted or replaced, and a task on this host still "
+                    + $"mounts the old one. To mount it again: swarmnet service update --force {mount.Name}");
+    }
+
+    private static string[] LinesOf(Invocation run, string process)
+    {
+        try
+        {
+            var table = Encoding.UTF8.GetString(run.Context.ReadFile($"/proc/{process}/mountinfo"));
+            return table.Contains(Suffix, StringComparison.Ordinal) ? table.Split('\n') : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return []; // the process has ended, or is hidden
+        }
+    }
+
+    private static string Unescape(string path) => path.Replace(@"\040", " ", StringComparison.Ordinal);
+}

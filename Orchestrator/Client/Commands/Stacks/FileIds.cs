@@ -1,0 +1,42 @@
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Services name secrets and configs by their ids, which are only known when these are there.</summary>
+internal static class FileIds
+{
+    /// <summary>Those that the cluster has already, by name.</summary>
+    public static IReadOnlyDictionary<string, string> Before(ImmutableArray<FileStep> steps) =>
+        steps.Where(step => step.Before is not null)
+            .ToDictionary(step => step.Name, step => step.Before!.Id, StringComparer.Ordinal);
+
+    /// <returns>a copy, without those that have no id</returns>
+    public static ServiceSpecDto Fill(
+        ServiceSpecDto spec, IReadOnlyDictionary<string, string> secrets, IReadOnlyDictionary<string, string> configs)
+    {
+        var task = spec.TaskTemplate!;
+        return spec with
+        {
+            TaskTemplate = task with
+            {
+                ContainerSpec = WithIds(task.ContainerSpec!),
+                Pod = task.Pod?.Containers is not { } others ? task.Pod : task.Pod with
+                {
+                    Containers = [.. others.Select(one => one with { ContainerSpec = WithIds(one.ContainerSpec!) })],
+                },
+            },
+        };
+
+        ContainerSpecDto WithIds(ContainerSpecDto container) => container with
+        {
+            Secrets = container.Secrets is null ? null :
+            [
+                .. container.Secrets.Where(one => secrets.ContainsKey(one.SecretName!))
+                    .Select(one => one with { SecretId = secrets[one.SecretName!] }),
+            ],
+            Configs = container.Configs is null ? null :
+            [
+                .. container.Configs.Where(one => configs.ContainsKey(one.ConfigName!))
+                    .Select(one => one with { ConfigId = configs[one.ConfigName!] }),
+            ],
+        };
+    }
+}

@@ -1,0 +1,144 @@
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Reads the Kubernetes objects in the files and folders that a command names.</summary>
+internal static partial class ManifestFiles
+{
+    /// <summary>Ends a loop of symbolic links.</summary>
+    private const int MaxDepth = 16;
+
+    /// <summary>Whether a stack's files are manifests. An unreadable file is reported when it is read.</summary>
+    public static bool AreNamed(InputFiles files) => files.Named.Where(name => name.Length > 0).Any(name =>
+    {
+        var path = files.FullPath(name);
+        try
+        {
+            return (name != InputFiles.StandardInput && files.Context.ListFolder(path) is not null)
+                || (files.Read(path) is { } content && (ManifestReader.IsManifest(content)
+                    || (files.Named is [InputFiles.StandardInput] && IsBlank(content))));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    });
+
+    /// <returns>at least one object</returns>
+    /// <exception cref="CliException">a file is missing, too large or invalid</exception>
+    public static ImmutableArray<Manifest> Read(Invocation run, InputFiles files, bool isRecursive = false)
+    {
+        var manifests = ComposeFiles.Read(
+            run, () => ManifestReader.Read(Contents(files, isRecursive)), areManifests: true);
+        return manifests.IsEmpty
+            ? throw CliException.Usage(
+                "the files contain no Kubernetes objects, so nothing was sent", $"in {string.Join(", ", files.Named)}")
+            : manifests;
+    }
+
+    /// <summary>Prints the warnings.</summary>
+    public static ManifestPlan Plan(Invocation run, string stack, string space, ImmutableArray<Manifest> manifests)
+    {
+        var input = new ManifestInput { Stack = stack, Namespace = space, Manifests = manifests };
+        var plan = ComposeFiles.Read(run, () => ManifestPlanner.Plan(input), areManifests: true);
+        ComposeFiles.Tell(run, plan.Warnings);
+        return plan;
+    }
+
+    private static List<ManifestFile> Contents(InputFiles files, bool isRecursive)
+    {
+        var problems = new ProblemList();
+        var sources = new SourceFiles(files.ToInput("", []), problems);
+        var contents = new List<ManifestFile>();
+        foreach (var path in files.Named.SelectMany(name => PathsOf(files, name, isRecursive)).Distinct())
+        {
+            var place = new ComposePlace(sources.Describe(path), 0);
+            if (sources.Read(path, place) is not { } content)
+                continue;
+            if (files.IsStandardInput(path) && IsBlank(content))
+                throw CliException.Usage(
+                    "standard input is empty, so nothing was sent", null, "Check the command before the pipe.");
+            if (!ManifestReader.IsManifest(content) && ComposeKey().IsMatch(TextOf(content) ?? ""))
+                problems.Error(place, "this is a Compose file, which cannot be mixed with Kubernetes manifests or "
+                    + $"read from a folder: deploy it with swarmnet stack deploy -c {place} STACK");
+            contents.Add(new ManifestFile(place.Source, content));
+        }
+        return problems.HasErrors ? throw new ComposeException(problems.All) : contents;
+    }
+
+    private static IEnumerable<string> PathsOf(InputFiles files, string name, bool isRecursive)
+    {
+        if (name.Length == 0)
+            throw CliException.Usage("the file name is empty");
+        if (name.StartsWith("http://", StringComparison.Ordinal)
+            || name.StartsWith("https://", StringComparison.Ordinal))
+            throw CliException.Usage("manifests are not read from URLs", null,
+                "Download the file first, or use a pipe: curl -fsSL URL | swarmnet apply -f -");
+        var path = files.FullPath(name);
+        return name != InputFiles.StandardInput && List(files, path) is { } entries
+            ? InFolder(files, path, entries, isRecursive ? MaxDepth : null)
+            : [path];
+    }
+
+    /// <param name="depth">levels that may follow; null: subfolders are skipped</param>
+    private static IEnumerable<string> InFolder(
+        InputFiles files, string folder, IReadOnlyList<string> entries, int? depth)
+    {
+        var shown = Path.GetRelativePath(files.Context.Folder, folder);
+        if (entries.Any(name => name is "kustomization.yaml" or "kustomization.yml" or "Kustomization"))
+            throw NotRendered("a Kustomize folder", shown, $"kustomize build {shown}");
+        if (entries.Contains("Chart.yaml"))
+            throw NotRendered("a Helm chart", shown, $"helm template RELEASE {shown}");
+        if (depth < 0)
+            throw CliException.Usage($"folders are nested more than {MaxDepth} levels deep", $"at {shown}");
+        foreach (var name in entries.Where(name => !name.StartsWith('.')).Order(StringComparer.Ordinal))
+        {
+            var path = Path.Join(folder, name);
+            var isManifest = Path.GetExtension(name).ToLowerInvariant() is ".yaml" or ".yml" or ".json";
+            if ((isManifest || depth is not null) && List(files, path) is { } below)
+                foreach (var file in depth is null ? [] : InFolder(files, path, below, depth - 1))
+                    yield return file;
+            else if (isManifest)
+                yield return path;
+        }
+    }
+
+    private static IReadOnlyList<string>? List(InputFiles files, string path)
+    {
+        try
+        {
+            return files.Context.ListFolder(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Usage($"folder {path} cannot be read: {e.Message}");
+        }
+    }
+
+    private static CliException NotRendered(string what, string folder, string command) => CliException.Usage(
+        $"{folder} is {what}, which must be rendered first", null,
+        $"Use a pipe: {command} | swarmnet stack deploy -c - STACK\nor: {command} | swarmnet apply -f -");
+
+    /// <summary>Has only comments and document markers.</summary>
+    private static bool IsBlank(byte[] content) => TextOf(content) is { } text
+        && text.Split('\n').All(line => line.Split('#')[0].Trim() is "" or "---" or "...");
+
+    /// <returns>null for an unknown encoding, which the reader reports</returns>
+    private static string? TextOf(byte[] content)
+    {
+        try
+        {
+            return SavedText.Decode(content);
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    [GeneratedRegex(@"^(services|include) *:", RegexOptions.Multiline)]
+    private static partial Regex ComposeKey();
+}

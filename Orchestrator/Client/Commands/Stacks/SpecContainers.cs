@@ -1,0 +1,25 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Reads all containers of a service: the main one, init containers and sidecars.</summary>
+internal static class SpecContainers
+{
+    public static IEnumerable<ContainerSpecDto> Containers(this TaskSpecDto? task) =>
+        (task?.Pod?.Containers ?? []).Select(container => container.ContainerSpec).Prepend(task?.ContainerSpec)
+            .OfType<ContainerSpecDto>();
+
+    public static IEnumerable<string> SecretNames(this ServiceSpecDto spec) => spec.TaskTemplate.Containers()
+        .SelectMany(container => container.Secrets ?? []).Select(secret => secret.SecretName ?? "").Distinct();
+
+    public static IEnumerable<string> ConfigNames(this ServiceSpecDto spec) => spec.TaskTemplate.Containers()
+        .SelectMany(container => container.Configs ?? []).Select(config => config.ConfigName ?? "").Distinct();
+
+    public static IEnumerable<MountDto> Mounts(this ServiceSpecDto spec) =>
+        spec.TaskTemplate.Containers().SelectMany(container => container.Mounts ?? []);
+
+    /// <summary>In a container, or through the gateway.</summary>
+    public static bool UsesSecret(this ServiceSpecDto spec, string name) => spec.SecretNames()
+        .Concat(GatewayOptions.Certificates.Read(spec.Labels)).Append(GatewayOptions.BasicAuth.Read(spec.Labels))
+        .Contains(name, StringComparer.OrdinalIgnoreCase);
+}

@@ -1,0 +1,183 @@
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Where a plan does not go with what the cluster has. Pure.</summary>
+internal static class StackConflicts
+{
+    /// <param name="steps">between these two</param>
+    public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackSteps steps) =>
+    [
+        .. Networks(plan, state),
+        .. Missing("secret", plan, plan.Secrets, state.Secrets),
+        .. Missing("config", plan, plan.Configs, state.Configs),
+        .. OfOthers("secret", plan, plan.Secrets, steps.Secrets),
+        .. OfOthers("config", plan, plan.Configs, steps.Configs),
+        .. OtherCase("secret", plan.Secrets, state.Secrets),
+        .. OtherCase("config", plan.Configs, state.Configs),
+        .. Services(plan, state),
+        .. Names(plan, steps),
+    ];
+
+    /// <summary>One line for each secret or config that is to be removed although a service would still use it.
+    /// </summary>
+    public static IReadOnlyList<string> FilesInUse(StackState state, StackSteps steps)
+    {
+        var specs = steps.SpecsAfter(state).ToList();
+        return
+        [
+            .. InUse("secret", steps.RemovedSecrets, (spec, name) => spec.UsesSecret(name)),
+            .. InUse("config", steps.RemovedConfigs, (spec, name) => spec.ConfigNames().Contains(name)),
+        ];
+
+        IEnumerable<string> InUse(
+            string kind, IEnumerable<TaskFileDto> files, Func<ServiceSpecDto, string, bool> uses) =>
+            from file in files
+            let users = specs.Where(spec => uses(spec, file.Spec.Name!)).ToList()
+            where users.Count > 0
+            select $"{StackNames.OriginOf(file.Spec.Labels)}: {kind} {file.Spec.Name} is used by {Describe(users)}";
+    }
+
+    public static string Describe(IEnumerable<ServiceSpecDto> users) => string.Join(", ", users
+        .Select(spec => StackNames.OriginOf(spec.Labels) ?? $"service {spec.Name}").Order(StringComparer.Ordinal));
+
+    public static CliException StillNeeded(IEnumerable<string> reasons) => new(
+        ExitCode.Conflict, "objects that would be removed are still needed, so nothing was sent",
+        string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
+
+    /// <summary>Services in which a mount would change between a named volume and a host path or NFS share.</summary>
+    public static IEnumerable<ServiceSpecDto> Rebound(StackSteps steps)
+    {
+        return steps.Services.Where(step => step.Before is { } before && Storage(before.Spec)
+                .Select(mount => mount with { IsNamed = !mount.IsNamed }).Intersect(Storage(step.Wanted)).Any())
+            .Select(step => step.Wanted);
+
+        static IEnumerable<(string? Container, string? Target, bool IsNamed)> Storage(ServiceSpecDto spec) =>
+            from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(one => (one.Name, one.ContainerSpec))
+                .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
+            from mount in container.ContainerSpec?.Mounts ?? []
+            let driver = mount.VolumeOptions?.DriverConfig
+            where mount.Type is "bind" or "volume" && driver?.Name != PodNames.ScratchDriver
+            select (container.Name, mount.Target,
+                mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs");
+    }
+
+    public static CliException OtherData(IReadOnlyList<ServiceSpecDto> services) => new(
+        ExitCode.Conflict, $"{Describe(services)} would start on other data, so nothing was sent",
+        "a mount that is in use would get another volume, as when a PersistentVolume is added or removed",
+        "If you intend that, first delete the workload, which keeps its data: swarmnet service rm "
+        + string.Join(' ', services.Select(spec => spec.Name)));
+
+    public static ComposeProblem Error(PlannedService service, string text) =>
+        Error(service.Place, $"{StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}"}: {text}");
+
+    /// <summary>The services that wait for one that does not change, or for each other.</summary>
+    /// <param name="steps">with the managers' responses</param>
+    public static IEnumerable<ComposeProblem> Deadlocks(StackPlan plan, StackSteps steps)
+    {
+        var applied = steps.Services.Where(step => step.InTheWay is null && step.IsChange).Select(step => step.Name)
+            .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        while (steps.Services.FirstOrDefault(step =>
+            !applied.Contains(step.Name) && step.WaitsFor.Any(applied.Contains)) is { } next)
+            applied.Add(next.Name);
+        return plan.Services.Zip(steps.Services, (planned, step) => (planned, step))
+            .Where(pair => pair.step.InTheWay is not null && !applied.Contains(pair.step.Name))
+            .Select(pair => Error(pair.planned, pair.step.InTheWay!));
+    }
+
+    private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
+    {
+        foreach (var (name, request, place) in plan.Networks.Where(network => !network.IsCommon))
+        {
+            var network = state.Networks.FirstOrDefault(one => one.Name == name)
+                ?? (request is null ? state.Networks.FirstOrDefault(one => one.Id == name) : null);
+            if (request is null && network is null)
+                yield return Error(place, $"external network {name} does not exist: create it with "
+                    + $"swarmnet network create {name}, or remove external");
+            else if (request is null || network is null)
+                continue;
+            else if (StackNames.Of(network.Labels) != plan.Name)
+                yield return Error(place, $"network {name} already exists and does not belong to this stack: "
+                    + OtherName(plan));
+            else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } other)
+                yield return new ComposeProblem(place, $"{other}: network {name} already exists with different "
+                    + "settings, and networks cannot be changed. To recreate it, first run "
+                    + $"swarmnet stack rm {plan.Name}",
+                    IsError: false);
+        }
+    }
+
+    private static IEnumerable<string> Differences(NetworkCreateDto wanted, NetworkDto network)
+    {
+        if (wanted.Driver != network.Driver)
+            yield return "driver";
+        if (wanted.Internal != network.Internal)
+            yield return "internal";
+        if (wanted.Attachable != network.Attachable)
+            yield return "attachable";
+        if (wanted.EnableIpv6 is { } ipv6 && ipv6 != network.EnableIpv6)
+            yield return "enable_ipv6";
+        if (wanted.Ipam?.Config is { } pools
+            && pools.Select(pool => pool.Subnet).Except((network.Ipam.Config ?? []).Select(pool => pool.Subnet)).Any())
+            yield return "ipam";
+    }
+
+    private static IEnumerable<ComposeProblem> Missing(
+        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
+        .Where(file => file.Request is null && there.All(one => one.Spec.Name != file.Name))
+        .Select(file => Error(file.Place, plan.IsFromManifests
+            ? $"{kind} {file.Name} does not exist: add the {(kind == "secret" ? "Secret" : "ConfigMap")} that defines "
+                + $"it, or create it with swarmnet {kind} create {file.Name} FILE"
+            : $"external {kind} {file.Name} does not exist: create it with "
+                + $"swarmnet {kind} create {file.Name} FILE, or replace external with file"));
+
+    /// <summary>Another content would go to the services of others, and removing the stack would take theirs away.
+    /// </summary>
+    private static IEnumerable<ComposeProblem> OfOthers(
+        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, ImmutableArray<FileStep> steps) =>
+        from pair in planned.Zip(steps, (file, step) => (file, step))
+        where pair.step is { Kind: FileStepKind.Replace, Before: { } before }
+            && StackNames.Of(before.Spec.Labels) != plan.Name
+        select Error(pair.file.Place, $"{kind} {pair.file.Name} already exists with different content and does not "
+            + $"belong to this stack: {OtherName(plan)}");
+
+    /// <summary>The managers ignore the case of names, and cannot rename.</summary>
+    private static IEnumerable<ComposeProblem> OtherCase(
+        string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
+        .Where(file => file.Request is not null)
+        .Join(there, file => file.Name, one => one.Spec.Name, (file, one) => (file, other: one.Spec.Name),
+            StringComparer.OrdinalIgnoreCase)
+        .Where(pair => pair.other != pair.file.Name)
+        .Select(pair => Error(pair.file.Place, $"{kind} {pair.file.Name} differs from the existing {pair.other} only "
+            + "in case: keep that spelling, or remove the existing one first"));
+
+    private static string OtherName(StackPlan plan) => plan.IsFromManifests
+        ? "remove it, or choose another name"
+        : "set external: true to use it, or choose another name";
+
+    private static IEnumerable<ComposeProblem> Names(StackPlan plan, StackSteps steps)
+    {
+        foreach (var (planned, step) in plan.ServiceNames.Zip(steps.Names))
+        {
+            var name = planned.Spec.Name;
+            if (ServiceNameRules.ProblemOf(planned.Spec) is { } problem)
+                yield return Error(planned.Place, $"service name {name}: {problem}");
+            else if (step.Before is { } before && StackNames.Of(before.Spec.Labels) != plan.Name)
+                yield return Error(planned.Place, $"service name {name} already exists and does not belong to this "
+                    + $"stack: choose another name, or remove the existing one with swarmnet service-name rm {name}");
+        }
+    }
+
+    private static IEnumerable<ComposeProblem> Services(StackPlan plan, StackState state)
+    {
+        var others = state.Services.Where(service => StackNames.Of(service) != plan.Name)
+            .Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        return plan.Services.Where(service => others.Contains(service.Spec.Name)).Select(service => Error(
+            service.Place, $"service {service.Spec.Name} already exists and does not belong to this stack: choose "
+                + $"another name, or remove the existing service with swarmnet service rm {service.Spec.Name}"));
+    }
+
+    private static ComposeProblem Error(ComposePlace place, string text) => new(place, text, IsError: true);
+}

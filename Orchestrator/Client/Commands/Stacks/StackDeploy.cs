@@ -1,0 +1,107 @@
+using Orchestrator.Client.Commands.Gateway;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Convergence;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+internal static class StackDeploy
+{
+    public const string UpToDate = "The stack is up to date.";
+
+    private const string Prune = "--prune";
+    private const string OnlyTell = "--dry-run";
+
+    public static CliCommand Build() => new(
+        "stack deploy", "Deploy or update a stack from Compose files or Kubernetes manifests, and wait until it "
+        + "converges.", DeployAsync)
+    {
+        Examples =
+        [
+            "swarmnet stack deploy shop", "swarmnet stack deploy -c compose.yml -c production.yml --prune shop",
+            "swarmnet stack deploy --dry-run shop", "swarmnet stack deploy --build shop",
+            "swarmnet stack deploy -c manifests/ shop", "helm template shop ./chart | swarmnet stack deploy -c - shop",
+        ],
+        Usage = "STACK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = StackNames.Kind,
+        Flags =
+        [
+            ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags(),
+            .. ConvergenceOptions.Flags(),
+            Flag.Switch(StackBuild.FlagName, "Build images with the local Docker and push them to the nodes first"),
+            Flag.Switch(OnlyTell, "Show the changes without applying them; exit code 7 if there are changes"),
+        ],
+    };
+
+    public static CliCommand BuildDiff() => new(
+        "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.", DiffAsync)
+    {
+        Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
+        Usage = "STACK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = StackNames.Kind,
+        Flags = [ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags()],
+    };
+
+    private static System.CommandLine.Option PruneFlag => Flag.Switch(
+        Prune, "Remove services of the stack that are not in the files; with manifests, also secrets and configs");
+
+    private static async Task<StackSteps> PreviewAsync(
+        Invocation run, InputFiles files, bool builds, CancellationToken ct)
+    {
+        var space = builds ? await StackBuild.NamespaceAsync(run, ct) : "";
+        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds, space);
+        if (builds)
+            await StackBuild.RunAsync(run, plan, ct);
+        return await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
+    }
+
+    private static async Task<int> DiffAsync(Invocation run, CancellationToken ct)
+    {
+        var files = ComposeFiles.Of(run);
+        if (ManifestFiles.AreNamed(files))
+            return (await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct)).ShowDifferences();
+        var steps = await PreviewAsync(run, files, builds: false, ct);
+        StackDifferences.Write(run.Out, steps);
+        return steps.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
+    }
+
+    private static async Task<int> DeployAsync(Invocation run, CancellationToken ct)
+    {
+        var timeout = ConvergenceOptions.Timeout(run);
+        var builds = run.IsOn(StackBuild.FlagName);
+        if (builds && run.IsOn(OnlyTell))
+            throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {OnlyTell}");
+        if (run.IsOn(OnlyTell))
+            return await DiffAsync(run, ct);
+        var files = ComposeFiles.Of(run);
+        if (ManifestFiles.AreNamed(files))
+            return builds
+                ? throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests")
+                : await (await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct)).DeployAsync(ct);
+        var steps = await PreviewAsync(run, files, builds, ct);
+        if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
+            run.Error.WriteLine(UpToDate);
+        DeletedMounts.Warn(run, steps);
+        await new StackDeployment(run, steps, run.Out).SendAsync(ct);
+        await run.Out.FlushAsync(ct);
+        return await WaitAsync(run, steps, timeout, ct);
+    }
+
+    /// <summary>Waits unless the command is detached, and then prints the URLs.</summary>
+    public static async Task<int> WaitAsync(Invocation run, StackSteps steps, TimeSpan? timeout, CancellationToken ct)
+    {
+        var stack = run.Arguments[0];
+        var exitCode = run.IsOn("--detach")
+            ? ExitCode.Ok
+            : await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
+                steps.Services.Select(step => step.Name),
+                steps.Services.Where(step => !step.IsSent).Select(step => step.Name).ToHashSet(StringComparer.Ordinal),
+                run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+        if (exitCode == ExitCode.Ok)
+            await ServiceUrls.ReportAsync(run, steps.Services.Select(step => step.Wanted), service: null, ct);
+        return exitCode;
+    }
+}

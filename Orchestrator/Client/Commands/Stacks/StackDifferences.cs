@@ -1,0 +1,117 @@
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>What a deployment would come to, for people: a sign for each thing, and its fields below it.</summary>
+internal static class StackDifferences
+{
+    private const string Come = "+";
+    private const string Changed = "~";
+    private const string Gone = "-";
+
+    public static void Write(TextWriter output, StackSteps steps)
+    {
+        if (steps.IsEmpty)
+        {
+            output.WriteLine("Nothing would change.");
+            return;
+        }
+        foreach (var service in steps.Removed)
+            output.WriteLine($"{Gone} service {service.Spec.Name}");
+        foreach (var name in steps.RemovedNames)
+            output.WriteLine($"{Gone} service name {name.Spec.Name}");
+        foreach (var secret in steps.RemovedSecrets)
+            output.WriteLine($"{Gone} secret {secret.Spec.Name}");
+        foreach (var config in steps.RemovedConfigs)
+            output.WriteLine($"{Gone} config {config.Spec.Name}");
+        foreach (var network in steps.Networks)
+            output.WriteLine($"{Come} network {network.Name}");
+        Write(output, "secret", steps.Secrets);
+        Write(output, "config", steps.Configs);
+        foreach (var step in steps.Names.Where(step => step.IsChange))
+            Write(output, step);
+        foreach (var step in steps.Services.Where(step => step.IsChange))
+        {
+            Write(output, step);
+            foreach (var warning in (step.Change?.Warnings ?? step.Placement?.Warnings ?? [])
+                .Concat(step.PluginWarnings))
+                output.WriteLine($"    warning: {warning}");
+        }
+        output.WriteLine(Sum(steps));
+    }
+
+    private static void Write(TextWriter output, string kind, ImmutableArray<FileStep> files)
+    {
+        foreach (var file in files)
+            if (file.Kind == FileStepKind.Create)
+                output.WriteLine($"{Come} {kind} {file.Name}");
+            else if (file.Kind != FileStepKind.None)
+                output.WriteLine($"{Changed} {kind} {file.Name}: "
+                    + (file.Kind == FileStepKind.Label ? "labels changed" : "content changed"));
+    }
+
+    private static void Write(TextWriter output, ServiceNameStep step)
+    {
+        output.WriteLine($"{(step.Before is null ? Come : Changed)} service name {step.Wanted.Name}");
+        if (step.Before is null)
+            return;
+        foreach (var (before, after) in Fields(step.Before.Spec).Zip(Fields(step.Wanted)))
+            if (before.Text != after.Text)
+                output.WriteLine("    " + SpecChanges.Line(new SpecChangeDto
+                {
+                    Field = before.Name,
+                    Before = before.Text.Length > 0 ? before.Text : null,
+                    After = after.Text.Length > 0 ? after.Text : null,
+                }));
+    }
+
+    private static (string Name, string Text)[] Fields(ServiceNameSpecDto spec)
+    {
+        spec = ServiceNameRules.WithDefaults(spec);
+        var ports = spec.Ports!.Select(port => $"{port.Name} {port.Port}:{port.TargetPort}/{port.Protocol}".Trim());
+        return
+        [
+            (nameof(spec.DnsName), spec.DnsName!), (nameof(spec.Network), spec.Network!),
+            (nameof(spec.Labels), ShownWords.Labels(spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal))),
+            (nameof(spec.Services), string.Join(", ", spec.Services!)), (nameof(spec.Ports), string.Join(", ", ports)),
+            (nameof(spec.Headless), Word(spec.Headless)), (nameof(spec.PublishNotReady), Word(spec.PublishNotReady)),
+            (nameof(spec.BySource), Word(spec.BySource)), (nameof(spec.ExternalName), spec.ExternalName ?? ""),
+        ];
+
+        static string Word(bool isOn) => isOn ? "true" : "false";
+    }
+
+    private static void Write(TextWriter output, ServiceStep step)
+    {
+        if (step.Before is null)
+        {
+            output.WriteLine($"{Come} service {step.Name}: "
+                + ShownWords.Image(step.Wanted.TaskTemplate?.ContainerSpec?.Image, inFull: false) + Waits(step));
+            return;
+        }
+        if (step.Change is not { } change)
+        {
+            output.WriteLine($"{Changed} service {step.Name}: must wait for another service: {step.InTheWay}");
+            return;
+        }
+        output.WriteLine($"{Changed} service {step.Name}: {Replaced(change)}");
+        foreach (var field in change.Changes)
+            output.WriteLine($"    {SpecChanges.Line(field)}");
+    }
+
+    private static string Waits(ServiceStep step) =>
+        step.InTheWay is { } why ? $", which must wait for another service: {why}"
+            : step.Placement is not { } plan ? ""
+            : plan.Placed == plan.Tasks ? $", {DecisionText.Count(plan.Tasks, "task")}"
+            : $", {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} can be scheduled now: {plan.Next.Reason}";
+
+    private static string Replaced(ServiceChangeDto change) => change.RunsAgain
+        ? "the job would run again"
+        : $"{change.Replaced} of {DecisionText.Count(change.Tasks, "task")} would be replaced";
+
+    private static string Sum(StackSteps steps) =>
+        $"Nothing was changed. Services: {steps.Services.Count(step => step.Before is null)} to create, "
+            + $"{steps.Services.Count(step => step.Before is not null && step.IsChange)} to change, "
+            + $"{steps.Removed.Length} to remove.";
+}

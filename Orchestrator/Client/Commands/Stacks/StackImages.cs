@@ -1,0 +1,86 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Credentials;
+using Orchestrator.Client.Specs;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>The images that a service of a stack gets, as <see cref="ImageChoice"/> has it for single services.
+/// </summary>
+internal static class StackImages
+{
+    /// <param name="usual">the default of <see cref="ImageFlags.Resolve"/></param>
+    public static IEnumerable<Option> Flags(string usual = ImageFlags.Always)
+    {
+        var resolve = Flag.Text(
+            ImageFlags.Resolve, "Resolve image tags to digests, so that all tasks run the same image: "
+                + $"always, changed (only images changed in the file), never (default {usual})", "when");
+        resolve.DefaultValueFactory = _ => usual;
+        return
+        [
+            resolve,
+            Flag.Switch(ImageFlags.WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
+        ];
+    }
+
+    /// <summary>Writes them into the wanted specification.</summary>
+    /// <param name="isBuilt">the main image was just built and pushed, so its tag is always resolved</param>
+    public static async Task<ServiceStep> ChooseAsync(
+        Invocation run, ServiceStep step, bool isBuilt, CancellationToken ct)
+    {
+        var before = step.Before?.Spec.TaskTemplate;
+        var (registry, auth) = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
+        if (auth == RegistryCredentials.None && before is not null)
+            auth = null; // those that are stored may do
+        var when = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
+        await PinAsync(step.Wanted, before, isBuilt ? ImageFlags.Always : when);
+        foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? [])
+        {
+            var old = before?.Pod?.Containers?.FirstOrDefault(one => one.Name == container.Name);
+            await PinAsync(AsService(container), old is null ? null : AsService(old).TaskTemplate, when);
+        }
+        return step with { RegistryAuth = auth };
+
+        async Task PinAsync(ServiceSpecDto spec, TaskSpecDto? stored, string? policy)
+        {
+            var (image, old) = (spec.Container().Image, stored?.ContainerSpec?.Image);
+            if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
+                return; // a program of the host, or pinned in the file
+            var asked = spec.TaskTemplate?.Placement?.Platforms;
+            var isKept = old is not null && ImageChoice.Tagged(old) == ImageChoice.Tagged(image);
+            if (isKept && stored?.Placement?.Platforms is { Count: > 0 } platforms)
+                spec.Placement().Platforms = platforms;
+            if (isKept && policy is ImageFlags.Changed or ImageFlags.Never)
+                spec.Container().Image = old;
+            else if (policy != ImageFlags.Never && await ImageChoice.CanResolveAsync(run, spec, ct))
+                await ImageChoice.PinAsync(
+                    run, spec, isNamed: !isKept, name.Registry == registry ? auth : null, isKept ? old : null, ct);
+            if (asked is not null)
+                spec.Placement().Platforms = asked;
+        }
+    }
+
+    /// <summary>Shares the container's spec, so that pinning the image changes the pod.</summary>
+    private static ServiceSpecDto AsService(PodContainerDto container) =>
+        new() { Labels = container.Options, TaskTemplate = new() { ContainerSpec = container.ContainerSpec } };
+
+    /// <summary>A service stores one credential: that of its first image whose registry has one.</summary>
+    private static async Task<(string? Registry, string? Auth)> CredentialsAsync(
+        Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        var registries = spec.TaskTemplate.Containers().Select(container => RegistryOf(container.Image))
+            .OfType<string>().Distinct().ToList();
+        var found = new List<(string Registry, string Auth)>();
+        foreach (var registry in registries.Count > 1 ? registries : [])
+            if (await new CredentialStore(run.Context).FindAsync(registry, ct) is { } credentials)
+                found.Add((registry, credentials.ToHeader()));
+        if (found.Count > 1)
+            run.Error.WriteLine($"Warning: service {spec.Name} gets the credentials for {found[0].Registry} only, not "
+                + $"those for {found[1].Registry}: a service stores the credentials of one registry");
+        var image = spec.Container().Image;
+        return found.Count > 0 ? found[0] : (RegistryOf(image), await ImageChoice.CredentialsAsync(run, image, ct));
+    }
+
+    private static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
+}

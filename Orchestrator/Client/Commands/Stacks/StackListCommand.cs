@@ -1,0 +1,25 @@
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+internal static class StackListCommand
+{
+    private static readonly Column<IGrouping<string, ServiceDto>>[] Columns =
+    [
+        new("Name", "NAME", stack => stack.Key),
+        new("Services", "SERVICES", stack => Invariantly.Text((ulong)stack.Count())),
+    ];
+
+    public static CliCommand Build() => new("stack ls", "List the stacks, with the number of their services.", RunAsync)
+    {
+        Examples = ["swarmnet stack ls", "swarmnet stack ls --format '{{.Name}}'"],
+        Flags = [Flag.Format()],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        new ListView<IGrouping<string, ServiceDto>>(Columns, [.. Columns.Select(column => column.Field)])
+            .Write(run.Out, await StackNames.ListAsync(run, ct), run.Text("--format"));
+        return ExitCode.Ok;
+    }
+}

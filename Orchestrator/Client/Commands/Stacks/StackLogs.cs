@@ -1,0 +1,27 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Logs;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+internal static class StackLogs
+{
+    public static CliCommand Build() =>
+        new("stack logs", "Show the logs of all services of a stack, in chronological order.", RunAsync)
+    {
+        Examples = ["swarmnet stack logs --follow shop", "swarmnet stack logs --since 10m --grep error shop"],
+        Usage = "STACK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = StackNames.Kind,
+        Flags = [.. LogView.Flags()],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var (stack, lines) = (run.Arguments[0], LogView.Selection(run));
+        var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+        if (services.Count == 0)
+            throw await StackNames.NothingInAsync(run, stack, ct);
+        return await LogView.ShowAsync(run, new LogTarget(LogScope.Stack, stack), lines, services, ct);
+    }
+}

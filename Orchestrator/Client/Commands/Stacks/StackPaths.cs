@@ -1,0 +1,125 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Keeps the services of a stack with the data in their project paths.</summary>
+internal static class StackPaths
+{
+    /// <summary>
+    /// In another checkout, <c>./data</c> is another absolute path, which does not have the data. Such mounts keep
+    /// their bound source.
+    /// </summary>
+    public static async Task<StackPlan> KeepSourcesAsync(Invocation run, StackPlan plan, CancellationToken ct)
+    {
+        if (plan.ProjectPaths.IsEmpty)
+            return plan;
+        var specs = plan.Services.Select(service => service.Spec)
+            .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
+        var bound = (await run.Api.ListPathsAsync(ct))
+            .Where(path => path.Confirmed && specs.Exists(spec => spec.Name == path.Service)).ToList();
+        foreach (var (source, name) in plan.ProjectPaths)
+        {
+            var users = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
+            if (users.Count == 0 || RelatedTo(name, users, bound) is not { } old)
+                continue;
+            var kept = Resolve(name, old.Name, old.Source);
+            if (kept == Normalize(source))
+                continue;
+            // On the node itself, the user can see both folders, and may have moved the project.
+            if (old.Local && IsLocal(run, plan.Folder) && (!run.Context.PathExists(old.Source)
+                || HasData(run, source) || HasData(run, Resolve(old.Name, name, source))))
+            {
+                if (old.Writable && old.Name == name)
+                    run.Error.WriteLine($"Warning: {name} is now {source}. The data in {kept} is not copied.");
+                continue;
+            }
+            run.Error.WriteLine($"Warning: {name} stays at {kept} on node {old.Node}. To use {source} instead, "
+                + "copy the data there and deploy on that node.");
+            foreach (var mount in users.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
+                mount.Source = kept;
+            plan = plan with
+            {
+                ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(kept, name),
+                LocalFolders = plan.LocalFolders.Remove(source),
+            };
+        }
+        return plan;
+    }
+
+    /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
+    public static async Task<ImmutableArray<string>> BindAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    {
+        var paths = steps.ProjectPaths.RemoveRange(steps.ProjectPaths.Keys.Where(run.Context.IsOnSharedFileSystem));
+        if (paths.IsEmpty || !steps.Services.Any(step => step.IsChange))
+            return steps.NewFolders;
+        var request = new PathBindRequestDto
+        {
+            Services = [.. steps.Services.Select(step => step.Wanted)],
+            Paths = paths,
+            Local = IsLocal(run, steps.Folder),
+            Hostname = run.Context.SshDestination().Split('@')[^1],
+        };
+        BoundPathsDto bound;
+        try
+        {
+            bound = await run.Api.BindPathsAsync(request, ct);
+        }
+        catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
+        {
+            run.Error.WriteLine($"Warning: {paths.Keys.First()} is not bound to a node, so a task may start on a node "
+                + $"without its data: {(e.Status == 403 ? e.Message : "a manager runs an older version")}. "
+                + "Use a placement constraint.");
+            return steps.NewFolders;
+        }
+        ServiceUpdateCalls.Warn(run, bound.Warnings);
+        var sources = paths.Keys.Select(Normalize).ToHashSet();
+        sources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
+        var elsewhere = bound.Paths.Where(path => sources.Contains(path.Source)).ToList();
+        foreach (var node in elsewhere.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
+            run.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
+                + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");
+        return steps.NewFolders.RemoveAll(
+            folder => elsewhere.Exists(path => !path.Local && path.Source == Normalize(folder)));
+    }
+
+    /// <summary>The bound path of this name; for a new name, a nested one, or another of the same service.</summary>
+    private static BoundPathDto? RelatedTo(string name, List<ServiceSpecDto> users, List<BoundPathDto> bound)
+    {
+        var inFolder = bound.FindAll(path => IsInFolder(path.Name) && IsInFolder(name));
+        return bound.Find(path => path.Name == name)
+            ?? inFolder.Find(path => Contains(path.Name, name) || Contains(name, path.Name))
+            ?? inFolder.Find(path => users.Exists(user => user.Name == path.Service));
+
+        static bool IsInFolder(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
+
+        static bool Contains(string outer, string inner) => inner.StartsWith(outer + "/", StringComparison.Ordinal);
+    }
+
+    /// <summary>The absolute form of a name, in the checkout where another name has this source.</summary>
+    private static string Resolve(string name, string otherName, string otherSource) =>
+        Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
+
+    /// <summary>A fresh checkout may have the folder, with only the files that keep it in version control.</summary>
+    private static bool HasData(Invocation run, string path)
+    {
+        try
+        {
+            return run.Context.ListFolder(path) is { } names
+                ? names.Any(name => name is not (".gitkeep" or ".gitignore" or ".keep"))
+                : run.Context.PathExists(path);
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or IOException)
+        {
+            return true; // a database makes its folder private
+        }
+    }
+
+    /// <summary>The web UI also uses the socket, but sees no files.</summary>
+    private static bool IsLocal(Invocation run, string folder) =>
+        run.Address.SocketPath is not null && run.Context.PathExists(folder);
+
+    private static string Normalize(string source) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(source, "/"));
+}

@@ -1,0 +1,119 @@
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.ServiceNames;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+internal static class StackRemove
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+
+    public static CliCommand Build() => new(
+        "stack rm", "Remove stacks with their services, secrets, configs and networks; volumes are kept.", RunAsync)
+    {
+        Examples = ["swarmnet stack rm shop"],
+        Names = StackNames.Kind,
+        Flags = [Flag.Switch("--detach", "Do not wait until the last task has stopped", "-d")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = CommonNetworks.RemovalTimeout };
+        return await BatchRun.EachAsync(run, async stack =>
+        {
+            var things = await ThingsAsync(run, stack, ct);
+            if (things.Count == 0)
+                run.Error.WriteLine($"Nothing found in stack: {stack}");
+            var failures = new List<CliException>();
+            foreach (var thing in things)
+                await RemoveAsync(run, api, thing, failures, ct);
+            if (failures.Count == 0 && things.Any(thing => StackNames.OriginOf(thing.Labels) is not null))
+                await CommonNetworks.RemoveUnusedAsync(run, run.Out, ct);
+            if (things.Count > 0 && failures.Count == 0 && !run.IsOn("--detach"))
+                await StopAsync(run, stack, ct);
+            if (failures.Count > 0)
+                throw new CliException(
+                    failures[0].ExitCode, $"failed to remove some resources from stack: {stack}",
+                    string.Join('\n', failures.Select(failure => failure.Message)));
+        });
+    }
+
+    /// <summary>In the order in which they can go.</summary>
+    private static async Task<IReadOnlyList<StackThing>> ThingsAsync(Invocation run, string stack, CancellationToken ct)
+    {
+        var filter = StackNames.FilterJson(stack);
+        var services = await run.Api.ListServicesAsync(filter, withStatus: false, ct);
+        var secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, filter, ct);
+        var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
+        var networks = await run.Api.ListNetworksAsync(filter, ct);
+        var names = await StackState.AnyNamesAsync(run, filter, ct);
+        return
+        [
+            .. Sorted(services.Select(one => new StackThing(
+                "service", one.Spec.Name ?? one.Id, one.Spec.Labels, api => api.RemoveServiceAsync(one.Id, ct)))),
+            .. Sorted(names.Select(one => new StackThing(
+                "service name", one.Spec.Name!, one.Spec.Labels, api => api.RemoveServiceNameAsync(one.Id, ct)))),
+            .. Sorted(secrets.Select(one => OfFile(TaskFileClient.Secret, one))),
+            .. Sorted(configs.Select(one => OfFile(TaskFileClient.Config, one))),
+            .. Sorted(networks.Select(one => new StackThing(
+                "network", one.Name, one.Labels, api => api.RemoveNetworkAsync(one.Id, ct)))),
+        ];
+
+        StackThing OfFile(ArgumentKind kind, TaskFileDto file) =>
+            new(kind.Word, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
+    }
+
+    private static IOrderedEnumerable<StackThing> Sorted(IEnumerable<StackThing> things) =>
+        things.OrderBy(thing => thing.Name, NaturalOrder.Instance);
+
+    private static async Task RemoveAsync(
+        Invocation run, ApiClient api, StackThing thing, List<CliException> failures, CancellationToken ct)
+    {
+        run.Out.WriteLine($"Removing {thing.Kind} {thing.Name}");
+        await run.Out.FlushAsync(ct);
+        try
+        {
+            await thing.RemoveAsync(api);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            // Somebody else was faster.
+        }
+        catch (CliException e) when (e.Status is not null)
+        {
+            failures.Add(e);
+        }
+    }
+
+    /// <summary>Tasks on nodes that do not answer are not waited for: nobody can say when they end.</summary>
+    private static async Task StopAsync(Invocation run, string stack, CancellationToken ct)
+    {
+        var printer = ProgressPrinter.For(run.Context);
+        await new Poller(run.Context.Clock, Period, printer.Note).UntilAsync(async () =>
+        {
+            var tasks = await run.Api.ListTasksAsync([StackNames.Filter(stack)], ct);
+            if (tasks.Count == 0)
+                return true;
+            var lost = (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
+                .Select(node => node.Id).ToHashSet(StringComparer.Ordinal);
+            var stopping = tasks.Count(task => !lost.Contains(task.NodeId ?? ""));
+            if (stopping == 0)
+            {
+                run.Error.WriteLine($"Warning: {DecisionText.Count(tasks.Count, "task")} may still be running on "
+                    + "unreachable nodes. The nodes stop their tasks when they reconnect.");
+                return true;
+            }
+            printer.Show([$"still stopping: {DecisionText.Count(stopping, "task")}"]);
+            return false;
+        }, ct);
+    }
+
+    private sealed record StackThing(
+        string Kind, string Name, IReadOnlyDictionary<string, string>? Labels, Func<ApiClient, Task> RemoveAsync);
+}

@@ -1,0 +1,148 @@
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.ServiceNames;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>What the cluster has, as far as a stack may be made of it.</summary>
+internal sealed record StackState
+{
+    /// <summary>At least those whose names begin with that of the stack; others' services may be among them.</summary>
+    public IReadOnlyList<ServiceDto> Services { get; init; } = [];
+
+    public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
+
+    public IReadOnlyList<TaskFileDto> Secrets { get; init; } = [];
+
+    public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
+
+    public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
+
+    /// <summary>
+    /// Null unless the namespace is still to be created. The managers then check its services in another namespace,
+    /// which has services of these names.
+    /// </summary>
+    public IReadOnlySet<string>? ForeignServices { get; init; }
+
+    /// <summary>Names of the secrets that hold something else than the plan has for them.</summary>
+    public IReadOnlySet<string> OtherSecrets { get; init; } = ImmutableHashSet<string>.Empty;
+
+    public static async Task<StackState> ReadAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
+    {
+        var named = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
+        var isRecent = !plan.ServiceNames.IsEmpty
+            || plan.Services.Any(service => service.Spec.TaskTemplate?.Pod?.Containers is [_, ..]);
+        var state = new StackState
+        {
+            Services = await run.Api.ListServicesAsync(named, withStatus: false, ct),
+            Networks = await run.Api.ListNetworksAsync(null, ct),
+            Secrets = await FilesAsync(run, TaskFileClient.Secret, plan.Secrets, ct),
+            Configs = await FilesAsync(run, TaskFileClient.Config, plan.Configs, ct),
+            Names = isRecent ? await RequireNamesAsync(run, ct) : prunes ? await AnyNamesAsync(run, null, ct) : [],
+        };
+        return await state.CompareSecretsAsync(run, plan, ct);
+    }
+
+    /// <summary>The whole namespace, without <see cref="OtherSecrets"/>.</summary>
+    public static async Task<StackState> ReadAllAsync(Invocation run, CancellationToken ct) => new()
+    {
+        Names = await RequireNamesAsync(run, ct),
+        // Before the services: a concurrent "apply" stores its objects last, so those that are read have their service.
+        Configs = await run.Api.ListFilesAsync(TaskFileClient.Config, null, ct),
+        Services = await run.Api.ListServicesAsync(null, withStatus: false, ct),
+        Networks = await run.Api.ListNetworksAsync(null, ct),
+        Secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct),
+    };
+
+    /// <param name="other">in the namespace in which the services are checked</param>
+    public static async Task<StackState> OfNewNamespaceAsync(Invocation other, CancellationToken ct)
+    {
+        await RequireNamesAsync(other, ct);
+        var services = await other.Api.ListServicesAsync(null, withStatus: false, ct);
+        return new StackState
+        {
+            ForeignServices =
+                services.Select(service => service.Spec.Name ?? "").ToHashSet(StringComparer.OrdinalIgnoreCase),
+        };
+    }
+
+    public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>
+        this with { OtherSecrets = await OtherAsync(run, plan.Secrets, Secrets, ct) };
+
+    /// <summary>None if the daemon is too old for service names.</summary>
+    public static async Task<IReadOnlyList<ServiceNameDto>> AnyNamesAsync(
+        Invocation run, string? filters, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.ListVisibleServiceNamesAsync(filters, ct);
+        }
+        catch (CliException e)
+            when (e is { Status: null, ExitCode: ExitCode.Failed } && run.Address.Namespace is not null)
+        {
+            return []; // within a namespace, an unknown route has no status
+        }
+    }
+
+    public static CliException TooOld(Invocation run) => new(
+        ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {run.Address}",
+        "Upgrade swarmnet on all nodes.");
+
+    /// <summary>A daemon without this route would also ignore the pod of a service.</summary>
+    private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.ListServiceNamesAsync(null, ct);
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
+        {
+            throw TooOld(run);
+        }
+    }
+
+    private static async Task<IReadOnlyList<TaskFileDto>> FilesAsync(
+        Invocation run, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
+        planned.IsEmpty ? [] : await run.Api.ListFilesAsync(kind, null, ct);
+
+    private static async Task<IReadOnlySet<string>> OtherAsync(
+        Invocation run, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
+    {
+        var other = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
+        foreach (var file in planned)
+            if (file.Request is { } wanted && secrets.FirstOrDefault(one => one.Spec.Name == file.Name) is { } secret
+                && !await HasAsync(run, secret, wanted, ct))
+                other.Add(file.Name);
+        return other.ToImmutable();
+    }
+
+    /// <summary>
+    /// The data of a secret is never shown. An update with the labels that it has changes nothing, and is refused when
+    /// the data is another.
+    /// </summary>
+    private static async Task<bool> HasAsync(
+        Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
+    {
+        if ((wanted.Driver ?? secret.Spec.Driver) is not null)
+            return wanted.Driver?.Name == secret.Spec.Driver?.Name
+                && StackSteps.IsSame(wanted.Driver?.Options, secret.Spec.Driver?.Options);
+        // Without the label the secret is not empty, and the daemon takes empty data as omitted.
+        if (wanted.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
+            return false;
+        var same = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };
+        try
+        {
+            await run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, same, ct);
+            return true;
+        }
+        catch (CliException e) when (e.Code == ErrorCodes.ImmutableField)
+        {
+            return false;
+        }
+    }
+}

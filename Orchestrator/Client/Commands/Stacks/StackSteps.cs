@@ -1,0 +1,219 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>What it takes to make a plan of what the cluster has. Pure.</summary>
+internal sealed record StackSteps
+{
+    /// <summary>Those that are not there yet. One that is there cannot be changed.</summary>
+    public ImmutableArray<NetworkCreateDto> Networks { get; init; } = [];
+
+    /// <summary>All that the stack has, also those that stay as they are.</summary>
+    public ImmutableArray<FileStep> Secrets { get; init; } = [];
+
+    /// <inheritdoc cref="Secrets"/>
+    public ImmutableArray<FileStep> Configs { get; init; } = [];
+
+    /// <inheritdoc cref="Secrets"/>
+    public ImmutableArray<ServiceStep> Services { get; init; } = [];
+
+    /// <inheritdoc cref="Secrets"/>
+    public ImmutableArray<ServiceNameStep> Names { get; init; } = [];
+
+    /// <summary>Services that the files have no more.</summary>
+    public ImmutableArray<ServiceDto> Removed { get; init; } = [];
+
+    public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
+
+    /// <summary>Only those that came from manifests.</summary>
+    public ImmutableArray<TaskFileDto> RemovedSecrets { get; init; } = [];
+
+    /// <inheritdoc cref="RemovedSecrets"/>
+    public ImmutableArray<TaskFileDto> RemovedConfigs { get; init; } = [];
+
+    /// <summary>Those of <see cref="StackPlan.LocalFolders"/> that no service mounts yet.</summary>
+    public ImmutableArray<string> NewFolders { get; init; } = [];
+
+    /// <inheritdoc cref="StackPlan.Folder"/>
+    public string Folder { get; init; } = "/";
+
+    /// <inheritdoc cref="StackPlan.ProjectPaths"/>
+    public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
+        ImmutableSortedDictionary<string, string>.Empty;
+
+    public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(step => !step.IsChange)
+        && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None)
+        && Names.All(step => !step.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
+        && RemovedConfigs.IsEmpty;
+
+    /// <param name="prunes">what the files have no more goes</param>
+    public static StackSteps Between(StackPlan plan, StackState state, bool prunes)
+    {
+        var there = state.Services.Where(service => StackNames.Of(service) == plan.Name)
+            .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
+        var networks = state.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        var steps = new StackSteps
+        {
+            Networks =
+            [
+                .. plan.Networks.Where(network => network.Request is { } request && !networks.Contains(request.Name!))
+                    .Select(network => network.IsCommon ? CommonNetworks.Marked(network.Request!) : network.Request!),
+            ],
+            Secrets = Files(plan.Secrets, state.Secrets, (_, file) => !state.OtherSecrets.Contains(file.Name!)),
+            Configs = Files(plan.Configs, state.Configs, (before, file) =>
+                (before.Spec.Data ?? default).Span.SequenceEqual((file.Data ?? default).Span)),
+            Services =
+            [
+                .. plan.Services.Select(service =>
+                    Step(service, there.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests)),
+            ],
+            Names =
+            [
+                .. plan.ServiceNames.Select(name => new ServiceNameStep(
+                    name.Spec, state.Names.FirstOrDefault(one => one.Spec.Name == name.Spec.Name))),
+            ],
+            Folder = plan.Folder,
+            ProjectPaths = plan.ProjectPaths,
+            NewFolders = plan.LocalFolders.RemoveAll(folder =>
+                state.Services.Any(service => service.Spec.Mounts().Any(mount => mount.Source == folder))),
+        };
+        return prunes ? steps.Pruning(plan, state) : steps;
+    }
+
+    /// <summary>Also removes everything of the stack that the plan does not have.</summary>
+    public StackSteps Pruning(StackPlan plan, StackState state)
+    {
+        var services = plan.Services.Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        var names = plan.ServiceNames.Select(name => name.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        return this with
+        {
+            Removed =
+                [.. state.Services.Where(one => IsOfStack(one.Spec.Labels) && !services.Contains(one.Spec.Name))],
+            RemovedNames = [.. state.Names.Where(one => IsOfStack(one.Spec.Labels) && !names.Contains(one.Spec.Name))],
+            RemovedSecrets = Dropped(plan.Secrets, state.Secrets),
+            RemovedConfigs = Dropped(plan.Configs, state.Configs),
+        };
+
+        // A Compose stack may have had this name before "apply" existed.
+        bool IsOfStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
+            && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
+
+        ImmutableArray<TaskFileDto> Dropped(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) =>
+        [
+            .. there.Where(file => plan.IsFromManifests && IsOfStack(file.Spec.Labels)
+                    && StackNames.OriginOf(file.Spec.Labels) is not null)
+                .ExceptBy(planned.Select(file => file.Name), file => file.Spec.Name)
+                .OrderBy(file => file.Spec.Name, StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>The specs of all services of the state once these steps are done.</summary>
+    public IEnumerable<ServiceSpecDto> SpecsAfter(StackState state) => Services.Select(step => step.Wanted)
+        .UnionBy(state.Services.Except(Removed).Select(service => service.Spec), spec => spec.Name);
+
+    private static ImmutableArray<FileStep> Files(
+        ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there,
+        Func<TaskFileDto, TaskFileSpecDto, bool> hasData)
+    {
+        var known = there.ToDictionary(file => file.Spec.Name ?? "", StringComparer.Ordinal);
+        return [.. planned.Select(file => Step(file, known.GetValueOrDefault(file.Name), hasData))];
+    }
+
+    private static FileStep Step(
+        PlannedFile file, TaskFileDto? before, Func<TaskFileDto, TaskFileSpecDto, bool> hasData) => new(
+        file.Name, file.Request, before, (file.Request, before) switch
+        {
+            (null, _) => FileStepKind.None,
+            (_, null) => FileStepKind.Create,
+            ({ } wanted, { } has) when !hasData(has, wanted) || has.Spec.Templating?.Name != wanted.Templating?.Name =>
+                FileStepKind.Replace,
+            // One of others with the same content is taken as it is, so that it is there when the stack is gone.
+            ({ } wanted, { } has) => IsSame(wanted.Labels, has.Spec.Labels)
+                || StackNames.Of(wanted.Labels) != StackNames.Of(has.Spec.Labels)
+                ? FileStepKind.None
+                : FileStepKind.Label,
+        });
+
+    public static bool IsSame(
+        IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
+        (first ?? ImmutableDictionary<string, string>.Empty).ToHashSet()
+            .SetEquals(second ?? ImmutableDictionary<string, string>.Empty);
+
+    /// <summary>How often tasks were replaced by hand is nothing that the files could say.</summary>
+    /// <param name="keepsScale">a spec without a number of replicas keeps the present one</param>
+    private static ServiceStep Step(PlannedService planned, ServiceDto? before, bool keepsScale)
+    {
+        var wanted = planned.Spec;
+        var present = Math.Max(before?.Spec.Mode?.Replicated?.Replicas ?? 1, planned.MinReplicas ?? 0);
+        var spec = wanted with
+        {
+            Mode = wanted.Mode switch
+            {
+                // The managers keep the count, which may change before this spec arrives.
+                { Replicated: not null } when before is not null && AutoscaledService.PolicyOf(wanted) is not null =>
+                    new() { Replicated = new() },
+                { Replicated.Replicas: null } when keepsScale => new() { Replicated = new() { Replicas = present } },
+                var mode => mode,
+            },
+            TaskTemplate = wanted.TaskTemplate! with
+            {
+                ForceUpdate = before?.Spec.TaskTemplate?.ForceUpdate ?? 0,
+                // An update without a pod would keep the stored one.
+                Pod = wanted.TaskTemplate.Pod ?? (before?.Spec.TaskTemplate?.Pod is null ? null : new PodDto()),
+            },
+        };
+        return new(spec, before);
+    }
+}
+
+internal enum FileStepKind
+{
+    None,
+    Create,
+
+    /// <summary>Another content: a version of its own, under the same name.</summary>
+    Replace,
+
+    /// <summary>Only its labels are others.</summary>
+    Label,
+}
+
+/// <summary>A secret or a config.</summary>
+/// <param name="Wanted">null: it is of others, and stays as it is</param>
+/// <param name="Before">null: it is not there yet</param>
+internal sealed record FileStep(string Name, TaskFileSpecDto? Wanted, TaskFileDto? Before, FileStepKind Kind);
+
+/// <param name="Before">null: it is not there yet</param>
+internal sealed record ServiceNameStep(ServiceNameSpecDto Wanted, ServiceNameDto? Before)
+{
+    public bool IsChange => Before is null || !ServiceNameRules.AreSame(Wanted, Before.Spec);
+}
+
+/// <param name="Before">null: it is not there yet</param>
+internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
+{
+    /// <summary>Credentials for the image's registry; null: those that are stored stay.</summary>
+    public string? RegistryAuth { get; init; }
+
+    /// <summary>What the managers say that differs; null for a new one, and when they did not say.</summary>
+    public ServiceChangeDto? Change { get; init; }
+
+    /// <summary>Where the tasks of a new one would go; null when the managers did not say.</summary>
+    public PlacementPlanDto? Placement { get; init; }
+
+    /// <summary>Why they did not: another service of the stack has what this one is to get.</summary>
+    public string? InTheWay { get; init; }
+
+    /// <summary>The services that <see cref="InTheWay"/> is about.</summary>
+    public ImmutableArray<string> WaitsFor { get; init; } = [];
+
+    public IReadOnlyList<string> PluginWarnings { get; init; } = [];
+
+    public string Name => Wanted.Name ?? "";
+
+    public bool IsChange => Change is not { Changes.Count: 0 };
+
+    /// <summary>Other credentials are no change that anybody sees, and have to be sent.</summary>
+    public bool IsSent => IsChange || RegistryAuth is not null;
+}

@@ -1,0 +1,101 @@
+using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>The namespaces into which manifests are deployed, whether they exist yet or not.</summary>
+internal sealed class TargetNamespaces(Invocation run, string current, IReadOnlyList<NamespaceDto> known)
+{
+    public const string Default = "default";
+
+    /// <summary>The namespace of objects that name none.</summary>
+    public string Current => current;
+
+    public static async Task<TargetNamespaces> ReadAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return new(run, await CurrentAsync(run, ct), await run.Api.ListNamespacesAsync(ct));
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
+        {
+            throw StackState.TooOld(run);
+        }
+    }
+
+    public static async Task<string> CurrentAsync(Invocation run, CancellationToken ct) => run.Address.Namespace
+        ?? ((await run.Api.GetIdentityAsync(null, null, null, ct)).Namespace is { Length: > 0 } own ? own : Default);
+
+    public bool Exists(string name) => known.Any(space => space.Name == name);
+
+    public Invocation In(string name) => name == current ? run : run.In(name);
+
+    /// <param name="isDefined">the files have its Namespace object</param>
+    public async Task<StackState> ReadStateAsync(string name, bool isDefined, CancellationToken ct) =>
+        Exists(name) ? await StackState.ReadAllAsync(In(name), ct)
+        : isDefined ? await StackState.OfNewNamespaceAsync(In(Default), ct)
+        : throw new CliException(
+            ExitCode.NotFound, $"namespace {name} does not exist, or you have no role in it, so nothing was sent", null,
+            $"Add a Namespace object to the manifests, or run: swarmnet namespace create {name}");
+
+    /// <param name="quota">as in a request; null leaves the quota unchanged</param>
+    /// <inheritdoc cref="StackPreview.CheckAsync"/>
+    public async Task<NamespaceStep> CheckAsync(
+        string name, QuotaDto? quota, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
+    {
+        var stored = known.FirstOrDefault(space => space.Name == name)?.Quota ?? new QuotaDto();
+        var change = new QuotaDto
+        {
+            NanoCpus = Changed(quota?.NanoCpus, stored.NanoCpus),
+            MemoryBytes = Changed(quota?.MemoryBytes, stored.MemoryBytes),
+            Tasks = Changed(quota?.Tasks, stored.Tasks),
+            Ports = Changed(quota?.Ports, stored.Ports),
+        };
+        if (StackConflicts.Rebound(steps).ToList() is [_, ..] rebound)
+            throw In(name).Hints.Apply(StackConflicts.OtherData(rebound));
+        var replicas = Replicas(steps.SpecsAfter(state));
+        if ((change.Tasks ?? stored.Tasks) is >= 0 and var limit && replicas > limit
+            && replicas > Replicas(state.Services.Select(service => service.Spec)))
+            throw new CliException(
+                ExitCode.Conflict, $"the quota of namespace {name} would be exceeded, so nothing was sent",
+                $"{Invariantly.Text((ulong)replicas)} replicas are requested, and {Invariantly.Text((ulong)limit)} "
+                + "tasks are allowed");
+        steps = await StackPreview.CheckAsync(
+            In(Exists(name) ? name : Default), plan, state, steps, Exists(name) ? null : name, ct);
+        return new NamespaceStep(name, !Exists(name), change == new QuotaDto() ? null : change, steps);
+
+        static long? Changed(long? wanted, long? limit) => wanted == (limit ?? -1) ? null : wanted;
+
+        static decimal Replicas(IEnumerable<ServiceSpecDto> specs) =>
+            specs.Sum(spec => (decimal)(AutoscaledService.PolicyOf(spec)?.Clamp(CountOf(spec)) ?? CountOf(spec)));
+
+        static ulong CountOf(ServiceSpecDto spec) => spec.Mode?.Replicated?.Replicas ?? 0;
+    }
+
+    /// <summary>Creates the namespaces and sets their quotas, and then deploys into each.</summary>
+    public async Task SendAsync(IReadOnlyList<NamespaceStep> spaces, TextWriter log, CancellationToken ct)
+    {
+        foreach (var space in spaces.Where(space => space.IsNew || space.Quota is not null))
+        {
+            log.WriteLine($"{(space.IsNew ? "Creating" : "Updating the quota of")} namespace {space.Name}");
+            var request = new NamespaceDto { Name = space.Name, Quota = space.Quota ?? new QuotaDto() };
+            await StackDeployment.GuardAsync($"namespace {space.Name}", () => space.IsNew
+                ? In(Default).Api.CreateNamespaceAsync(request, ct)
+                : In(space.Name).Api.UpdateNamespaceAsync(request, ct));
+        }
+        foreach (var space in spaces)
+        {
+            if (spaces.Count > 1 && !space.Steps.IsEmpty)
+                log.WriteLine($"Namespace {space.Name}:");
+            await new StackDeployment(In(space.Name), space.Steps, log).SendAsync(ct);
+        }
+    }
+}
+
+/// <param name="Quota">only the limits that change; null if none does</param>
+internal sealed record NamespaceStep(string Name, bool IsNew, QuotaDto? Quota, StackSteps Steps)
+{
+    public bool IsEmpty => !IsNew && Quota is null && Steps.IsEmpty;
+}

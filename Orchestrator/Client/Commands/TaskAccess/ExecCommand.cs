@@ -1,0 +1,143 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Core.Primitives.Tunnels;
+
+namespace Orchestrator.Client.Commands.TaskAccess;
+
+internal static class ExecCommand
+{
+    /// <summary>The user's way out of a command that ignores Ctrl-C.</summary>
+    private const int InterruptsToDisconnect = 3;
+
+    private const int SignalExitBase = 128;
+
+    public static CliCommand Build() => new(
+        "exec", "Run a command in a running task, and exit with its exit code. TASK is a service, a slot such as "
+        + "web.2, or a task ID.", TaskAccessCommands.InOwnProcess(RunAsync))
+    {
+        Examples =
+        [
+            "swarmnet exec -it web sh", "swarmnet exec web.2 cat /etc/hosts", "swarmnet exec -i db psql < schema.sql",
+        ],
+        Usage = "TASK COMMAND [ARG...]",
+        MinArguments = 2,
+        MaxArguments = CliCommand.Unlimited,
+        StopsAtFirstArgument = true,
+        HasTargetBeforeCommand = true,
+        ForwardsSignals = true,
+        Completes = ServiceClient.Kind,
+        Flags =
+        [
+            Flag.Switch("--interactive", "Send standard input to the command", "-i"),
+            Flag.Switch("--tty", "Allocate a pseudo-terminal", "-t"),
+            Flag.List("--env", "Set an environment variable; NAME alone takes the local value", "NAME=value", "-e"),
+            Flag.Text("--workdir", "Working directory of the command (default: the task's)", "path", "-w"),
+            Flag.Text("--user", "User of the command, as name or UID[:GID] (default: the task's)", "user", "-u"),
+            ContainerFlag.Create(),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var request = RequestOf(run);
+        var target = await ContainerFlag.AddressAsync(run, run.Arguments[0], ct);
+        await using var client = await TaskAccessClient.ExecAsync(run.Api, target, request, ct);
+        using var signals = new SignalQueue();
+        using var raw = request is { Tty: true, Stdin: true } ? LocalTerminal.EnterRawMode() : null;
+        // Blocked reads and writes cannot be cancelled. Their threads end with the process.
+        if (request.Stdin)
+            _ = DedicatedThread.RunAsync(() => SendInput(run, client.Channel, ct));
+        var output = DedicatedThread.RunAsync(() => ReceiveOutput(client, ct));
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var forwarding = ForwardAsync(signals, client.Channel, request, life.Token);
+        try
+        {
+            return await await Task.WhenAny(output, forwarding);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await ((Task)forwarding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static ExecRequestDto RequestOf(Invocation run)
+    {
+        string[] command = [.. run.Arguments.Skip(1)];
+        if (command is [['-', ..], ..])
+            throw CliException.Usage(
+                "a command must follow the task, and flags must precede --", null, "Example: swarmnet exec -it web sh");
+        var (columns, rows) = LocalTerminal.Size();
+        var request = new ExecRequestDto
+        {
+            Cmd = command,
+            Env = [.. run.List("--env").Select(text => Variable(run, text)).OfType<string>()],
+            WorkingDir = run.Text("--workdir") ?? "",
+            User = run.Text("--user") ?? "",
+            Stdin = run.IsOn("--interactive"),
+            Tty = run.IsOn("--tty"),
+            Columns = columns,
+            Rows = rows,
+        };
+        return request is { Tty: true, Stdin: true } && !LocalTerminal.IsTerminal(0)
+            ? throw CliException.Usage("standard input is not a terminal", null, "Omit -t when you pipe input.")
+            : request;
+    }
+
+    /// <returns>null for a name that is not set locally, which Docker omits too</returns>
+    private static string? Variable(Invocation run, string text) =>
+        text.Contains('=', StringComparison.Ordinal) ? text
+        : run.Context.Variable(text) is { } value ? $"{text}={value}"
+        : null;
+
+    private static void SendInput(Invocation run, TaskChannel channel, CancellationToken ct)
+    {
+        using var input = new DescriptorStream(0);
+        using var stream = new ChannelStream(channel, _ => { }, ct);
+        try
+        {
+            stream.SendAll(input);
+        }
+        catch (IOException e)
+        {
+            run.Error.WriteLine($"Warning: cannot read standard input: {e.Message}");
+        }
+        stream.Complete();
+    }
+
+    private static int ReceiveOutput(TaskAccessClient client, CancellationToken ct)
+    {
+        using var output = new DescriptorStream(1);
+        using var error = new DescriptorStream(2);
+        return client.ReadToExit(
+            frame => (frame.Kind == TaskFrameKind.Stderr ? error : output).Write(frame.Payload.Span), ct);
+    }
+
+    /// <returns>the exit code, when a signal means that the user wants to disconnect</returns>
+    private static async Task<int> ForwardAsync(
+        SignalQueue signals, TaskChannel channel, ExecRequestDto request, CancellationToken ct)
+    {
+        var size = ((ushort)request.Columns, (ushort)request.Rows);
+        // The first round catches a resize that happened while connecting.
+        for (var (signal, interrupts) = (SignalQueue.WindowChange, 0); ; signal = await signals.Reader.ReadAsync(ct))
+        {
+            if (signal == SignalQueue.WindowChange)
+            {
+                if (request.Tty && LocalTerminal.Size() is var now && now != size)
+                {
+                    size = now;
+                    await TrySendAsync(TaskFrame.Resize(now.Columns, now.Rows));
+                }
+            }
+            // An interactive shell ignores most signals, and gets Ctrl-C as input.
+            else if (request is { Tty: true, Stdin: true } || channel.Ended.IsCancellationRequested
+                || (signal == SignalQueue.Interrupt && ++interrupts == InterruptsToDisconnect))
+                return SignalExitBase + signal;
+            else
+                await TrySendAsync(TaskFrame.Of(TaskFrameKind.Signal, signal));
+        }
+
+        async Task TrySendAsync(TaskFrame frame) =>
+            await channel.SendAsync(frame, ct).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

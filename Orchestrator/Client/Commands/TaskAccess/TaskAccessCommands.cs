@@ -1,0 +1,47 @@
+using Orchestrator.Core.Primitives.Tunnels;
+
+namespace Orchestrator.Client.Commands.TaskAccess;
+
+/// <summary>The commands that reach into a running task.</summary>
+internal static class TaskAccessCommands
+{
+    public static CommandEntry[] Entries =>
+    [
+        new("exec", "Run a command in a task", CommandTopic.Workload) { Build = ExecCommand.Build },
+        new("cp", "Copy files from or to a task", CommandTopic.Workload) { Build = CopyCommand.Build },
+        new("port-forward", "Forward ports to a task", CommandTopic.Workload) { Build = PortForwardCommand.Build },
+    ];
+
+    /// <summary>
+    /// These commands use the process's own descriptors, files, ports and signals. So they run only in a context that
+    /// owns the process, which excludes the web UI's commands inside the daemon.
+    /// </summary>
+    public static Func<Invocation, CancellationToken, Task<int>> InOwnProcess(
+        Func<Invocation, CancellationToken, Task<int>> command) => async (run, ct) =>
+    {
+        if (!run.Context.OwnsProcess)
+            throw new CliException(ExitCode.Failed, "this command is not allowed to use the host's files and ports");
+        try
+        {
+            return await command(run, ct);
+        }
+        catch (IOException e) when (e.HResult == DescriptorStream.BrokenPipe)
+        {
+            return 141; // as if killed by SIGPIPE
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            var code = (e as TaskAccessException)?.Failure switch
+            {
+                TaskFailure.NotFound => ExitCode.NotFound,
+                TaskFailure.Unavailable => ExitCode.Unreachable,
+                _ => ExitCode.Failed,
+            };
+            throw new CliException(code, Printable(e.Message));
+        }
+    };
+
+    /// <summary>Messages can hold file names that the task chose, which must not control the terminal.</summary>
+    public static string Printable(string text) =>
+        string.Concat(text.TrimEnd('\n').Select(letter => char.IsControl(letter) ? '?' : letter));
+}

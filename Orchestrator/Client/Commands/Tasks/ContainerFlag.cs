@@ -1,0 +1,25 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Tasks;
+
+/// <summary><c>--container</c> of the commands that reach into a task.</summary>
+internal static class ContainerFlag
+{
+    public const string Name = "--container";
+
+    public static Option Create() =>
+        Flag.Text(Name, "Init container or sidecar to use (default: the main container)", "name", "-c");
+
+    public static async Task<TaskAddress> AddressAsync(Invocation run, string task, CancellationToken ct)
+    {
+        if (run.Text(Name) is not { Length: > 0 } container)
+            return new TaskAddress(task);
+        await run.Api.RequirePodsAsync(Name, ct);
+        return new TaskAddress(task, container);
+    }
+}
+
+/// <param name="Task">a service, slot or task</param>
+/// <param name="Container">null for the main container</param>
+internal sealed record TaskAddress(string Task, string? Container = null);

@@ -1,0 +1,42 @@
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Tasks;
+
+/// <summary>Tasks with the names of what they belong to, newest first within a slot.</summary>
+internal static class TaskListing
+{
+    /// <param name="named">false: services and nodes stand there by their ids</param>
+    public static async Task<IReadOnlyList<TaskRow>> RowsAsync(
+        Invocation run, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct)
+    {
+        var tasks = await run.Api.ListTasksAsync(filters, ct);
+        if (tasks.Count == 0)
+            return [];
+        var names = named ? await NamesAsync(run, ct) : new Dictionary<string, string>(StringComparer.Ordinal);
+        var hints = run.Hints;
+        foreach (var status in tasks.Select(task => task.Status).Where(status => status.Err is not null))
+            status.Err = hints.Apply(status.Err!);
+        return Arrange(tasks, id => names.GetValueOrDefault(id, id));
+    }
+
+    private static async Task<Dictionary<string, string>> NamesAsync(Invocation run, CancellationToken ct)
+    {
+        var names = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var service in await run.Api.ListServicesAsync(null, false, ct))
+            names[service.Id] = service.Spec.Name ?? service.Id;
+        foreach (var node in await run.Api.ListNodesAsync(null, ct))
+            names[node.Id] = NameSearch.NameOf(node);
+        return names;
+    }
+
+    internal static IReadOnlyList<TaskRow> Arrange(IReadOnlyList<TaskDto> tasks, Func<string, string> nameOf)
+    {
+        var sorted = tasks
+            .Select(task => new TaskRow(task, nameOf(task.ServiceId ?? ""), nameOf(task.NodeId ?? ""), Previous: false))
+            .OrderBy(row => row.Name, NaturalOrder.Instance)
+            .ThenByDescending(row => row.Task.CreatedAt)
+            .ToList();
+        return sorted.Select((row, i) => row with { Previous = i > 0 && sorted[i - 1].Name == row.Name }).ToList();
+    }
+}

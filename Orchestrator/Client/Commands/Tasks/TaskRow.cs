@@ -1,0 +1,85 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Tasks;
+
+/// <param name="Previous">not the newest of its slot</param>
+internal sealed record TaskRow(TaskDto Task, string Service, string Node, bool Previous)
+{
+    /// <summary><c>web.3</c>, or <c>web.NODEID</c> for a service that runs on each node.</summary>
+    public string Name => $"{Service}.{ShownWords.Slot(Task) ?? Task.NodeId}";
+}
+
+/// <summary>How tasks are listed.</summary>
+internal static class TaskRows
+{
+    private const int HistoryErrorLength = 60;
+
+    private static readonly string[] Shown =
+        ["ID", "Name", "Image", "Node", "DesiredState", "CurrentState", "Error", "Ports"];
+
+    public static void Write(Invocation run, IReadOnlyList<TaskRow> rows)
+    {
+        if (run.IsOn("--quiet"))
+        {
+            foreach (var row in rows)
+                run.Out.WriteLine(ShownWords.Id(row.Task.Id, run.IsOn("--no-trunc")));
+            return;
+        }
+        var format = run.Text("--format");
+        var isTable = format is null or "" or "table";
+        string[] shown = rows.Any(row => row.Task.Status.Containers is not null) ? [.. Shown, "Containers"] : Shown;
+        new ListView<TaskRow>(Columns(run.Now, run.IsOn("--no-trunc"), isTable), shown).Write(run.Out, rows, format);
+        if (!isTable)
+            return;
+        run.Out.Flush();
+        foreach (var same in rows.Where(row => !row.Previous && row.Task.Status.Notice is not null)
+            .GroupBy(row => row.Task.Status.Notice))
+            run.Error.WriteLine(
+                $"Note: {same.First().Name}{(same.Count() > 1 ? $" and {same.Count() - 1} more" : "")}: {same.Key}");
+    }
+
+    /// <param name="indent">mark earlier tasks of a slot, which only makes sense under the newest</param>
+    private static Column<TaskRow>[] Columns(DateTimeOffset now, bool inFull, bool indent) =>
+    [
+        new("ID", "ID", row => ShownWords.Id(row.Task.Id, inFull)),
+        new("Name", "NAME", row => indent && row.Previous ? @" \_ " + row.Name : row.Name),
+        new("Image", "IMAGE", row => ShownWords.Image(row.Task.Spec.ContainerSpec?.Image, inFull)),
+        new("Node", "NODE", row => row.Node),
+        new("DesiredState", "DESIRED STATE", row => ShownWords.Capitalize(row.Task.DesiredState)),
+        new("CurrentState", "CURRENT STATE", row => CurrentState(row.Task.Status, now)),
+        new("Error", "ERROR", row => Error(row, inFull)),
+        new("Ports", "PORTS", row => ShownPorts.OfTask(row.Task.Status.PortStatus.Ports)),
+        new("Addresses", "ADDRESSES", row => string.Join(", ", (row.Task.NetworksAttachments ?? []).Select(
+            network => $"{string.Join(' ', network.Addresses ?? [])} on {network.Network.Spec.Name}"))),
+        new("Service", "SERVICE", row => row.Service),
+        new("Slot", "SLOT", row => ShownWords.Slot(row.Task) ?? "0"),
+        new("Age", "AGE", row => Ages.Describe(now - row.Task.CreatedAt)),
+        new("CreatedAt", "CREATED AT", row =>
+            row.Task.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
+        new("Message", "MESSAGE", row => row.Task.Status.Message ?? ""),
+        new("Notice", "NOTICE", row => row.Task.Status.Notice ?? ""),
+        new(
+            "ContainerID",
+            "CONTAINER ID",
+            row => ShownWords.Id(row.Task.Status.ContainerStatus?.ContainerId ?? "", inFull)),
+        new("Containers", "CONTAINERS", row => string.Join(", ", (row.Task.Status.Containers ?? []).Select(Describe))),
+    ];
+
+    /// <summary><c>log running (2 restarts)</c>, <c>migrate exited 0</c>.</summary>
+    private static string Describe(PodContainerStatusDto container) => container switch
+    {
+        { State: "running", Ready: false, Kind: PodContainerDto.Sidecar } => $"{container.Name} not ready",
+        { State: "exited", ExitCode: { } code } => $"{container.Name} exited {code}",
+        _ => $"{container.Name} {container.State}",
+    } + container.Restarts switch { 0 => "", 1 => " (1 restart)", var count => $" ({count} restarts)" };
+
+    private static string CurrentState(TaskStatusDto status, DateTimeOffset now) =>
+        $"{ShownWords.Capitalize(status.State)} {Ages.Ago(status.Timestamp, now)}".TrimEnd();
+
+    /// <summary>What became of the newest task of a slot is told in full, what ended others in short.</summary>
+    private static string Error(TaskRow row, bool inFull) => row.Task.Status.Err is { Length: > 0 } error
+        ? $"\"{(row.Previous && !inFull ? ShownWords.Truncate(error, HistoryErrorLength) : error)}\""
+        : "";
+}

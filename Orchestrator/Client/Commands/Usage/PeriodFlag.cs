@@ -1,0 +1,27 @@
+using System.CommandLine;
+using System.Globalization;
+
+namespace Orchestrator.Client.Commands.Usage;
+
+/// <summary>How much of the usage history a command reads.</summary>
+internal static class PeriodFlag
+{
+    private const string Name = "--period";
+
+    public static Option Of(string byDefault) =>
+        Flag.Text(Name, $"Length of the most recent history to read, from 1m to 14d (default {byDefault})", "duration");
+
+    /// <returns>seconds; null without the flag</returns>
+    public static ulong? Read(Invocation run) => run.Parse(Name, Parse);
+
+    private static ulong Parse(string text)
+    {
+        var period = text.EndsWith('d')
+            && ushort.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var days)
+            ? TimeSpan.FromDays(days)
+            : DurationSyntax.TryParse(text, out var time) ? time : TimeSpan.Zero;
+        return period is { TotalMinutes: >= 1, TotalDays: <= 14 }
+            ? (ulong)period.TotalSeconds
+            : throw new FormatException("expected a duration from 1m to 14d, such as 30m, 6h or 7d");
+    }
+}

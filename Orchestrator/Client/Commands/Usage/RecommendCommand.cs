@@ -1,0 +1,157 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Specs;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Usage;
+
+internal static class RecommendCommand
+{
+    private static readonly string[] ApplyFlags = ["--force", "--detach", "--quiet", "--timeout"];
+
+    public static CliCommand Build() => new(
+        "service recommend", "Propose reservations and limits for services from their usage history.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet service recommend", "swarmnet service recommend --period 7d web",
+            "swarmnet service recommend --apply web",
+        ],
+        Usage = "[SERVICE...]",
+        MaxArguments = CliCommand.Unlimited,
+        Completes = ServiceClient.Kind,
+        Flags =
+        [
+            PeriodFlag.Of("14d"), Flag.Format("table or json"),
+            Flag.Switch("--apply", "Update the named services with the proposed values, which replaces their tasks"),
+            Flag.Switch("--force", "Apply proposals that are based on less than a day of data"),
+            .. ConvergenceOptions.Flags(),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var period = PeriodFlag.Read(run);
+        CheckFlags(run, isJson);
+        // Read before the proposals, so that the update's version check covers them.
+        var services = new List<ServiceDto>();
+        foreach (var name in run.Arguments)
+            services.Add(await NameSearch.ServiceAsync(run, name, ct));
+        if (run.Arguments.Count == 0)
+            services.AddRange((await run.Api.ListServicesAsync(null, withStatus: false, ct))
+                .OrderBy(service => service.Spec.Name ?? "", NaturalOrder.Instance));
+        var proposals = new List<RecommendationDto>();
+        foreach (var service in services.DistinctBy(service => service.Id))
+            try
+            {
+                proposals.Add(await run.Api.GetRecommendationAsync(service.Id, period, ct));
+            }
+            catch (CliException e) when (run.Arguments.Count == 0 && e.ExitCode == ExitCode.NotFound)
+            {
+                // It was removed after the list was read.
+            }
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(UsageHistoryClient.ToJson(proposals)));
+        else
+            Write(run.Out, proposals);
+        return run.IsOn("--apply") ? await ApplyAsync(run, services, proposals, ct) : ExitCode.Ok;
+    }
+
+    private static void CheckFlags(Invocation run, bool isJson)
+    {
+        ConvergenceOptions.Timeout(run);
+        if (!run.IsOn("--apply") && ApplyFlags.FirstOrDefault(run.IsGiven) is { } flag)
+            throw CliException.Usage($"{flag} has no effect without --apply");
+        if (run.IsOn("--apply") && run.Arguments.Count == 0)
+            throw CliException.Usage(
+                "--apply needs the names of the services", null,
+                "Write it like: swarmnet service recommend --apply web");
+        if (run.IsOn("--apply") && isJson)
+            throw CliException.Usage("--apply and --format json are mutually exclusive");
+    }
+
+    private static void Write(TextWriter output, List<RecommendationDto> proposals)
+    {
+        var table = new TextTable();
+        table.Add("SERVICE", "DATA", "RESOURCE", "P90", "PEAK", "RESERVATION", "LIMIT");
+        foreach (var one in proposals)
+        {
+            Add("cpu", amounts => amounts.NanoCpus, Amounts.OfCpus);
+            Add("memory", amounts => amounts.MemoryBytes, Amounts.OfBytes);
+
+            void Add(string resource, Func<AmountsDto, long> of, Func<long, string> text)
+            {
+                var (now, next, hasData) = (one.Current, one.Proposed ?? one.Current, one.ObservedSeconds > 0);
+                table.Add(
+                    one.Name, DurationOf(one.ObservedSeconds), resource,
+                    hasData ? text(of(one.Typical)) : "--", hasData ? text(of(one.Peak)) : "--",
+                    Change(of(now.Reservations), of(next.Reservations), text),
+                    Change(of(now.Limits), of(next.Limits), text));
+            }
+        }
+        table.WriteTo(output);
+        string[] notes = [.. proposals.SelectMany(one => NotesOf(one).Select(note => $"{one.Name}: {note}"))];
+        if (notes.Length > 0)
+            output.WriteLine();
+        foreach (var note in notes)
+            output.WriteLine(note);
+    }
+
+    private static IEnumerable<string> NotesOf(RecommendationDto one) =>
+        one is { Proposed: not null, Obstacle: { } why } ? one.Notes.Append($"Cannot be applied: {why}.") : one.Notes;
+
+    private static string DurationOf(long seconds) => seconds switch
+    {
+        < 2 * 3600 => $"{seconds / 60}m",
+        < 48 * 3600 => $"{seconds / 3600}h",
+        _ => $"{seconds / (24 * 3600)}d",
+    };
+
+    private static string Change(long now, long next, Func<long, string> text) =>
+        (now == 0 ? "none" : text(now)) + (next == now ? "" : $" -> {text(next)}");
+
+    /// <summary>One service at a time, so that a failed update stops the others.</summary>
+    private static async Task<int> ApplyAsync(
+        Invocation run, List<ServiceDto> services, List<RecommendationDto> proposals, CancellationToken ct)
+    {
+        await run.Out.FlushAsync(ct);
+        foreach (var one in proposals.Where(one => one.Proposed != one.Current))
+            if (one.Obstacle is { } why)
+                throw new CliException(ExitCode.Failed, $"no service was updated: for {one.Name}, {why}");
+            else if (one.Provisional && !run.IsOn("--force"))
+                throw new CliException(
+                    ExitCode.Failed, $"no service was updated: {one.Name} has less than a day of data", null,
+                    "Wait for more data, or add --force.");
+        run.Out.WriteLine();
+        foreach (var one in proposals)
+        {
+            if (one.Proposed == one.Current)
+            {
+                run.Out.WriteLine($"{one.Name} is unchanged");
+                continue;
+            }
+            var service = services.First(service => service.Id == one.ServiceId);
+            Set(service.Spec, one.Proposed!);
+            await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, auth: null, ct);
+            run.Out.WriteLine($"{one.Name} updated");
+            if (service.Spec.Labels is { } labels
+                && (labels.ContainsKey(StackLabels.Namespace) || labels.ContainsKey(AppliedLabels.Origin)))
+                run.Error.WriteLine(
+                    $"Warning: copy the values into the file that defines {one.Name}, or its next deploy resets them");
+            var exitCode = await ConvergenceOptions.WatchAsync(run, service.Id, isRollback: false, ct);
+            if (exitCode != ExitCode.Ok)
+                return exitCode;
+        }
+        return ExitCode.Ok;
+    }
+
+    private static void Set(ServiceSpecDto spec, TaskSizingDto sizing)
+    {
+        var (reservations, limits) = (spec.Reservations(), spec.Limits());
+        reservations.NanoCpus = sizing.Reservations.NanoCpus;
+        reservations.MemoryBytes = sizing.Reservations.MemoryBytes;
+        limits.NanoCpus = sizing.Limits.NanoCpus;
+        limits.MemoryBytes = sizing.Limits.MemoryBytes;
+    }
+}

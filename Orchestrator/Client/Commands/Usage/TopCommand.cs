@@ -1,0 +1,171 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Commands.Traffic;
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Usage;
+
+/// <summary>As <c>docker stats</c>, for the whole cluster.</summary>
+internal static class TopCommand
+{
+    private const string Nodes = "nodes";
+    private const string Services = "services";
+    private const string Tasks = "tasks";
+    private const string Containers = "containers";
+    private const string Requests = "traffic";
+
+    /// <summary>Between two looks: shorter, and the share of a processor would jump.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private static readonly string[] Common =
+        ["CPUPerc", "CPUBounds", "MemUsage", "MemBounds", "NetIO", "BlockIO", "PIDs"];
+
+    private static readonly string[] ServiceRates = ["Requests", "ErrorPerc", "P95"];
+
+    private static readonly string[] CallerFields =
+        ["Name", "Caller", "Requests", "ErrorPerc", "P50", "P95", "P99", "Retries", "Limited"];
+
+    public static CliCommand Build() => new(
+        "top", "Show the resource usage, reservations and limits of running tasks, or the HTTP traffic between "
+        + "services. In a terminal, the output refreshes until Ctrl-C.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet top", "swarmnet top nodes", "swarmnet top traffic",
+            "swarmnet top tasks --no-stream --format json",
+        ],
+        Usage = "[nodes|services|tasks|containers|traffic]",
+        MaxArguments = 1,
+        Flags =
+        [
+            Flag.Switch("--no-stream", "Print once and exit"), Flag.Format(),
+            Flag.Text(ContainerFlag.Name, "Show only the containers of this name", "name", "-c"),
+            NamespacedLists.CreateFlag(),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var subject = run.Arguments.FirstOrDefault(run.Has(ContainerFlag.Name) ? Containers : Services);
+        if (subject is not (Nodes or Services or Tasks or Containers or Requests))
+            throw CliException.Usage(
+                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Containers}, {Requests}",
+                "in \"swarmnet top\"");
+        if (run.Has(ContainerFlag.Name) && subject != Containers)
+            throw CliException.Usage($"{ContainerFlag.Name} applies only to top {Containers}");
+        if (subject == Containers)
+            await run.Api.RequirePodsAsync($"top {Containers}", ct);
+        var only = run.Text(ContainerFlag.Name);
+        var live = run.Context is { OutIsTerminal: true, IsDumb: false } && !run.IsOn("--no-stream");
+        var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
+        var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
+        var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(run, ct) : NamespaceView.Only(run));
+        var before = subject == Requests ? null : await usage.ReadAsync(ct);
+        while (true)
+        {
+            var pause = Task.Delay(Pause, run.Context.Clock, ct);
+            var traffic = subject == Requests ? await usage.ReadTrafficAsync(ct)
+                : subject == Services ? await TrafficOrNoneAsync(usage, ct)
+                : new TrafficDto();
+            await pause;
+            using var text = new StringWriter { NewLine = "\n" };
+            if (before is null)
+                WriteCallers(text, traffic, run.Text("--format"));
+            else
+            {
+                var now = await usage.ReadAsync(ct);
+                var rows = RowsOf(subject, subject == Containers
+                    ? new UseRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, only))
+                    : new UseRows(before, now));
+                UsageView(subject, traffic).Write(text, rows, run.Text("--format"));
+                before = now;
+            }
+            foreach (var warning in traffic.Warnings)
+                (live ? text : run.Error).WriteLine($"Warning: {warning}");
+            if (!live)
+            {
+                run.Out.Write(text.ToString());
+                return ExitCode.Ok;
+            }
+            printer.Show(Lines(run, text.ToString()));
+        }
+    }
+
+    /// <summary>An older daemon has no such route.</summary>
+    private static async Task<TrafficDto> TrafficOrNoneAsync(ClusterUsage usage, CancellationToken ct)
+    {
+        try
+        {
+            return await usage.ReadTrafficAsync(ct);
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            return new TrafficDto();
+        }
+    }
+
+    /// <summary>The table has the columns for requests only if a service uses the proxy.</summary>
+    private static ListView<UsageRow> UsageView(string subject, TrafficDto traffic)
+    {
+        var rates = traffic.Services.ToDictionary(one => one.Name, one => one.Rates, StringComparer.Ordinal);
+        return new(
+            [
+                .. Columns(subject),
+                .. subject == Services ? TrafficColumns.Of<UsageRow>(row => rates.GetValueOrDefault(row.Name)) : [],
+            ],
+            [.. Shown(subject), .. Common, .. rates.Count > 0 ? ServiceRates : []]);
+    }
+
+    private static void WriteCallers(TextWriter output, TrafficDto traffic, string? format) =>
+        new ListView<(string Service, CallerTrafficDto Caller)>(
+            [
+                new("Name", "SERVICE", row => row.Service),
+                new("Caller", "CALLER", row => row.Caller.Kind == "service" ? row.Caller.Name : $"({row.Caller.Name})"),
+                .. TrafficColumns.Of<(string Service, CallerTrafficDto Caller)>(row => row.Caller.Rates),
+            ],
+            CallerFields)
+        .Write(output, [.. traffic.Services.SelectMany(one => one.Callers, (one, row) => (one.Name, row))], format);
+
+    private static IReadOnlyList<UsageRow> RowsOf(string subject, UseRows rows) =>
+    [
+        .. (subject switch
+        {
+            Nodes => rows.OfNodes(),
+            Services => rows.OfServices(),
+            _ => rows.OfTasks(),
+        }).OrderBy(row => row.Name, NaturalOrder.Instance),
+    ];
+
+    /// <summary>What fits on the terminal: a line that wraps could not be drawn over.</summary>
+    private static IReadOnlyList<string> Lines(Invocation run, string text)
+    {
+        var (width, height) = run.Context.TerminalSize();
+        return
+        [
+            .. text.TrimEnd('\n').Split('\n').Take(Math.Max(1, height - 1))
+                .Select(line => line.Length < width ? line : line[..(width - 1)]),
+        ];
+    }
+
+    private static string[] Shown(string subject) =>
+        subject is Tasks or Containers ? ["Name", "Node"] : ["Name", "Tasks"];
+
+    private static Column<UsageRow>[] Columns(string subject) =>
+    [
+        new("Name", subject[..^1].ToUpperInvariant(), row => row.Name),
+        new("Node", "NODE", row => row.Node),
+        new("Tasks", "TASKS", row => Invariantly.Text((ulong)row.Tasks)),
+        new("CPUPerc", "CPU %", row => row.Cpu),
+        new("CPUBounds", "RESERVED / LIMIT", row => $"{row.CpuReserved} / {row.CpuLimit}"),
+        new("CPUReserved", "CPU RESERVED", row => row.CpuReserved),
+        new("CPULimit", "CPU LIMIT", row => row.CpuLimit),
+        new("MemUsage", "MEMORY", row => row.Memory),
+        new("MemBounds", "RESERVED / LIMIT", row => $"{row.MemoryReserved} / {row.MemoryLimit}"),
+        new("MemReserved", "MEMORY RESERVED", row => row.MemoryReserved),
+        new("MemLimit", "MEMORY LIMIT", row => row.MemoryLimit),
+        new("NetIO", "NET I/O", row => row.NetworkBytes),
+        new("BlockIO", "BLOCK I/O", row => row.DiskBytes),
+        new("PIDs", "PIDS", row => row.Processes),
+    ];
+}

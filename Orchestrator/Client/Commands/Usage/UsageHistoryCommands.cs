@@ -1,0 +1,106 @@
+using System.Globalization;
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Usage;
+
+internal static class UsageHistoryCommands
+{
+    private const int ChartWidth = 40;
+    private const int MaxMarks = 10;
+    private const string Bars = "▁▂▃▄▅▆▇█";
+
+    public static CliCommand BuildForService() => new(
+        "service usage", "Show a service's past use of CPU, memory and network, and its requests.",
+        (run, ct) => RunAsync(run, async period => await run.Api.GetServiceUsageAsync(
+            (await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id, period, ct)))
+    {
+        Examples = ["swarmnet service usage web", "swarmnet service usage --period 7d --format json web"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ServiceClient.Kind,
+        Flags = [PeriodFlag.Of("1h"), Flag.Format("table or json")],
+    };
+
+    public static CliCommand BuildForNode() => new(
+        "node usage", "Show a node's past use of CPU, memory and network, and its requests.",
+        (run, ct) => RunAsync(run, async period => await run.Api.GetNodeUsageAsync(
+            (await NameSearch.NodeAsync(run, run.Arguments[0], ct)).Id, period, ct)))
+    {
+        Examples = ["swarmnet node usage self", "swarmnet node usage --period 24h host2"],
+        Usage = "NODE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = NodeClient.Kind,
+        Flags = [PeriodFlag.Of("1h"), Flag.Format("table or json")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, Func<ulong?, Task<UsageHistoryDto>> read)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var history = await read(PeriodFlag.Read(run));
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(UsageHistoryClient.ToJson(history)));
+        else if (history.Tasks.All(value => value is null))
+            run.Out.WriteLine("No usage was recorded in this period.");
+        else
+            Write(run, history);
+        return ExitCode.Ok;
+    }
+
+    private static void Write(Invocation run, UsageHistoryDto history)
+    {
+        var table = new TextTable();
+        table.Add("METRIC", "LAST", "AVERAGE", "MAX", "OVER TIME");
+        Add("CPU (cores)", history.Cpu, Number);
+        Add("CPU, largest task", history.PeakTaskCpu, Number);
+        Add("Memory", history.Memory, Bytes);
+        Add("Memory, largest task", history.PeakTaskMemory, Bytes);
+        Add("Network in", history.NetworkIn, value => Bytes(value) + "/s");
+        Add("Network out", history.NetworkOut, value => Bytes(value) + "/s");
+        Add("Requests", history.Requests, value => Number(value) + "/s");
+        Add("Tasks", history.Tasks, Number);
+        table.WriteTo(run.Out);
+        if (history.Marks is not { Count: > 0 } marks)
+            return;
+        run.Out.WriteLine();
+        var changes = new TextTable();
+        changes.Add("WHEN", "CHANGE");
+        foreach (var mark in marks.Reverse().Take(MaxMarks))
+            changes.Add(Ages.Ago(mark.Time, run.Now), string.Join(", ", ChangesOf(mark)));
+        changes.WriteTo(run.Out);
+        if (marks.Count > MaxMarks)
+            run.Out.WriteLine($"and {marks.Count - MaxMarks} more");
+
+        void Add(string name, IReadOnlyList<double?>? values, Func<double, string> text)
+        {
+            if (values?.OfType<double>().ToArray() is [_, ..] known)
+                table.Add(name, text(known[^1]), text(known.Average()), text(known.Max()), Chart(values, known.Max()));
+            else if (values is not null)
+                table.Add(name, "--", "--", "--", "");
+        }
+    }
+
+    private static IEnumerable<string> ChangesOf(UsageMarkDto mark)
+    {
+        if (mark.Deployments > 0)
+            yield return $"deployed revision {mark.Revision}"
+                + (mark.Deployments > 1 ? $" ({mark.Deployments} deployments)" : "");
+        if (mark.Scalings > 0)
+            yield return $"scaled from {mark.FromReplicas} to {mark.ToReplicas}"
+                + (mark.Scalings > 1 ? $" in {mark.Scalings} steps" : "");
+    }
+
+    /// <summary>Each character shows the maximum of its steps; a dot is a gap.</summary>
+    private static string Chart(IReadOnlyList<double?> values, double max) => string.Concat(
+        values.Chunk(((values.Count - 1) / ChartWidth) + 1).Select(steps => steps.Max() is { } value
+            ? Bars[max > 0 ? (int)Math.Round(value / max * (Bars.Length - 1)) : 0]
+            : '·'));
+
+    private static string Bytes(double value) => Amounts.OfBytes((long)value);
+
+    private static string Number(double value) =>
+        value.ToString(value < 10 ? "0.###" : "0.#", CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,126 @@
+using System.Globalization;
+
+namespace Orchestrator.Client.Commands.Usage;
+
+/// <summary>What a task uses, or all tasks of a service or a node together.</summary>
+/// <param name="Name">of the task, the service or the node</param>
+/// <param name="Nodes">the hosts it runs on, or the host itself</param>
+/// <param name="Limit">0: some task may use all</param>
+internal sealed record UsageRow(
+    string Name, IReadOnlyList<string> Nodes, int Tasks, AmountsDto Reserved, AmountsDto Limit)
+{
+    private const string Unknown = "--";
+
+    /// <summary>Share of one core, in hundredths; null: not known.</summary>
+    public double? CpuPercent { get; init; }
+
+    /// <summary>Sums of what is known; null when nothing is.</summary>
+    public TaskReadingDto? Use { get; init; }
+
+    public string Node => string.Join(",", Nodes);
+
+    public string Cpu => CpuPercent is { } percent
+        ? percent.ToString("0.00", CultureInfo.InvariantCulture) + "%"
+        : Unknown;
+
+    public string CpuReserved => Reserved.NanoCpus > 0 ? Amounts.OfCpus(Reserved.NanoCpus) : Unknown;
+
+    public string CpuLimit => Limit.NanoCpus > 0 ? Amounts.OfCpus(Limit.NanoCpus) : Unknown;
+
+    public string Memory => Use is null ? Unknown : Amounts.OfBytes(Use.MemoryBytes);
+
+    public string MemoryReserved => Reserved.MemoryBytes > 0 ? Amounts.OfBytes(Reserved.MemoryBytes) : Unknown;
+
+    public string MemoryLimit => Limit.MemoryBytes > 0 ? Amounts.OfBytes(Limit.MemoryBytes) : Unknown;
+
+    public string NetworkBytes => Pair(Use?.ReceivedBytes, Use?.SentBytes);
+
+    public string DiskBytes => Pair(Use?.ReadBytes, Use?.WrittenBytes);
+
+    public string Processes => Use?.Processes.ToString(CultureInfo.InvariantCulture) ?? Unknown;
+
+    private static string Pair(long? first, long? second) => first is null && second is null
+        ? Unknown
+        : $"{Amounts.OfBytes(first ?? 0)} / {Amounts.OfBytes(second ?? 0)}";
+}
+
+/// <summary>Makes rows of two looks at the cluster, the second of which counts.</summary>
+internal sealed class UseRows(UsageDto before, UsageDto now)
+{
+    private readonly Dictionary<string, TaskReadingDto?> _before =
+        before.Tasks.ToDictionary(task => task.Id, task => task.Use, StringComparer.Ordinal);
+
+    private readonly Dictionary<string, string> _hosts =
+        now.Nodes.ToDictionary(node => node.Id, node => node.Hostname, StringComparer.Ordinal);
+
+    public IEnumerable<UsageRow> OfTasks() => now.Tasks.Select(task => Row(task.Name, [task], LimitOf([task])));
+
+    public IEnumerable<UsageRow> OfServices() => now.Tasks
+        .GroupBy(task => task.Service, StringComparer.Ordinal)
+        .Select(tasks => Row(tasks.Key, [.. tasks], LimitOf([.. tasks])));
+
+    /// <summary>The limit of a node is what it has.</summary>
+    public IEnumerable<UsageRow> OfNodes()
+    {
+        var tasks = now.Tasks.ToLookup(task => task.NodeId, StringComparer.Ordinal);
+        return now.Nodes.Select(node => Row(node.Hostname, [.. tasks[node.Id]], new AmountsDto
+        {
+            NanoCpus = node.NanoCpus, MemoryBytes = node.MemoryBytes,
+        }) with { Nodes = [node.Hostname] });
+    }
+
+    private UsageRow Row(string name, IReadOnlyList<TaskUsageDto> tasks, AmountsDto limit)
+    {
+        var reserved = new AmountsDto
+        {
+            NanoCpus = tasks.Sum(task => task.Reserved.NanoCpus),
+            MemoryBytes = tasks.Sum(task => task.Reserved.MemoryBytes),
+        };
+        string[] hosts =
+        [
+            .. tasks.Select(task => _hosts.GetValueOrDefault(task.NodeId, task.NodeId)).Distinct()
+                .Order(NaturalOrder.Instance),
+        ];
+        return new UsageRow(name, hosts, tasks.Count, reserved, limit)
+        {
+            CpuPercent = Sum(tasks.Select(PercentOf)),
+            Use = SumOf([.. tasks.Select(task => task.Use).OfType<TaskReadingDto>()]),
+        };
+    }
+
+    /// <summary>Where one task has no limit, all together have none.</summary>
+    private static AmountsDto LimitOf(IReadOnlyList<TaskUsageDto> tasks) => new()
+    {
+        NanoCpus = tasks.All(task => task.Limit.NanoCpus > 0) ? tasks.Sum(task => task.Limit.NanoCpus) : 0,
+        MemoryBytes = tasks.All(task => task.Limit.MemoryBytes > 0) ? tasks.Sum(task => task.Limit.MemoryBytes) : 0,
+    };
+
+    /// <returns>null for a task that was not seen twice</returns>
+    private double? PercentOf(TaskUsageDto task)
+    {
+        if (task.Use is not { } use || _before.GetValueOrDefault(task.Id) is not { } earlier)
+            return null;
+        var time = (use.ReadAt - earlier.ReadAt).TotalNanoseconds;
+        return time > 0 ? 100 * Math.Max(0, use.CpuNanoseconds - earlier.CpuNanoseconds) / time : null;
+    }
+
+    private static TaskReadingDto? SumOf(IReadOnlyList<TaskReadingDto> readings) => readings.Count == 0 ? null : new()
+    {
+        MemoryBytes = readings.Sum(reading => reading.MemoryBytes),
+        Processes = readings.Sum(reading => reading.Processes),
+        ReadBytes = Sum(readings.Select(reading => reading.ReadBytes)),
+        WrittenBytes = Sum(readings.Select(reading => reading.WrittenBytes)),
+        ReceivedBytes = Sum(readings.Select(reading => reading.ReceivedBytes)),
+        SentBytes = Sum(readings.Select(reading => reading.SentBytes)),
+    };
+
+    /// <returns>null when nothing is known; Sum alone would say 0</returns>
+    private static T? Sum<T>(IEnumerable<T?> values)
+        where T : struct, System.Numerics.INumber<T>
+    {
+        T? sum = null;
+        foreach (var value in values)
+            sum = value is { } known ? (sum ?? T.Zero) + known : sum;
+        return sum;
+    }
+}

@@ -1,0 +1,93 @@
+using System.Globalization;
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Volumes;
+
+/// <summary>Shows the progress of moves: a bar on a terminal, otherwise a line whenever it changes.</summary>
+internal sealed class MoveWatcher(Invocation run)
+{
+    private const int BarWidth = 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly ProgressPrinter _printer = ProgressPrinter.For(run.Context);
+
+    public static string Describe(VolumeMoveDto move) => $"{string.Join(", ", move.Volumes)}: {StateOf(move)}";
+
+    public static string StateOf(VolumeMoveDto move) => move.Phase switch
+    {
+        VolumeMoveDto.Copying when move.Pass > 1 =>
+            $"copying changes to {move.To}, pass {move.Pass}, {Amounts.OfBytes(move.Bytes)} read",
+        VolumeMoveDto.Copying =>
+            $"copying to {move.To}, {Amounts.OfBytes(Copied(move))} of {Amounts.OfBytes(move.TotalBytes)}",
+        "stopping" => $"stopping the tasks on {move.From}",
+        "finishing" => $"sending the last changes to {move.To}",
+        "starting" => $"starting the tasks on {move.To}",
+        VolumeMoveDto.Completed => $"moved {Amounts.OfBytes(move.TotalBytes)} from {move.From} to {move.To} in "
+            + Seconds(move.EndedAt - move.CreatedAt)
+            + (move.Message is null ? $", with {Seconds(move.EndedAt - move.StoppedAt)} of downtime" : ""),
+        VolumeMoveDto.Failed => "the move failed",
+        VolumeMoveDto.Cancelled => "the move was cancelled",
+        _ => $"{move.Phase} to move to {move.To}",
+    } + (move.Message is null ? "" : $": {move.Message}");
+
+    /// <summary>Follows the moves of a node's drain to their end.</summary>
+    /// <returns>whether all volumes have moved</returns>
+    public async Task<bool> FollowDrainAsync(string node, CancellationToken ct)
+    {
+        var reported = new HashSet<string>(StringComparer.Ordinal);
+        var haveMoved = false;
+        await new Poller(run.Context.Clock, PollInterval, _printer.Note).UntilAsync(async () =>
+        {
+            var drain = await run.Api.GetNodeVolumeMovesAsync(node, ct);
+            foreach (var move in drain.Moves.Where(move => move.EndedAt is not null && reported.Add(move.Id)))
+                _printer.Note(Describe(move));
+            var active = drain.Moves.Where(move => move.EndedAt is null).ToList();
+            Show(active, drain.Remaining.Except(active.SelectMany(move => move.Volumes)).Count());
+            haveMoved = HaveAllMoved(drain.Moves);
+            return active.Count == 0 && drain.Remaining.Count == 0;
+        }, ct);
+        return haveMoved;
+    }
+
+    /// <returns>the move as it ended</returns>
+    public async Task<VolumeMoveDto> FollowAsync(VolumeMoveDto move, CancellationToken ct)
+    {
+        if (move.EndedAt is not null)
+            return move;
+        Show([move]);
+        await new Poller(run.Context.Clock, PollInterval, _printer.Note).UntilAsync(async () =>
+        {
+            move = await run.Api.GetVolumeMoveAsync(move.Id, ct);
+            Show(move.EndedAt is null ? [move] : []);
+            return move.EndedAt is not null;
+        }, ct);
+        return move;
+    }
+
+    /// <summary>A move that failed may have been followed by one to another node.</summary>
+    public static bool HaveAllMoved(IEnumerable<VolumeMoveDto> moves) => moves
+        .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(one => one.Volume)
+        .All(tries => tries.Any(one => one.Phase == VolumeMoveDto.Completed));
+
+    private void Show(IEnumerable<VolumeMoveDto> moves, int queued = 0)
+    {
+        var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumb: false };
+        var width = isTerminal ? Math.Max(run.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
+        var lines = moves.Select(move => (isTerminal ? BarOf(move) : "") + Describe(move))
+            .Concat(queued > 0 ? [$"volumes waiting to move: {queued}"] : []);
+        _printer.Show([.. lines.Select(line => line[..Math.Min(line.Length, width)])]);
+    }
+
+    private static long Copied(VolumeMoveDto move) =>
+        move.Pass > 1 || move.Phase is not (VolumeMoveDto.Copying or "preparing")
+            ? move.TotalBytes
+            : Math.Min(move.Bytes, move.TotalBytes);
+
+    private static string BarOf(VolumeMoveDto move) =>
+        $"[{new string('=', (int)(BarWidth * Copied(move) / Math.Max(move.TotalBytes, 1))),-BarWidth}] ";
+
+    private static string Seconds(TimeSpan? time) =>
+        Math.Max(time?.TotalSeconds ?? 0, 0).ToString("0.0", CultureInfo.InvariantCulture) + " s";
+}

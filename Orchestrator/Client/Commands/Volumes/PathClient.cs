@@ -1,0 +1,53 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Volumes;
+
+/// <summary>API calls for the host paths that are bound to nodes.</summary>
+internal static class PathClient
+{
+    private const string Collection = "/swarmnet/v1/paths";
+
+    /// <summary>Within a namespace, an unknown route has no status.</summary>
+    public static bool IsUnsupported(CliException error) => LegacyErrors.IsUnknownRoute(error)
+        || error is { Code: ErrorCodes.UpgradeRequired } or { Status: null, ExitCode: ExitCode.Failed };
+
+    /// <returns>none if the manager is too old</returns>
+    public static async Task<IReadOnlyList<BoundPathDto>> ListPathsAsync(this ApiClient api, CancellationToken ct)
+    {
+        try
+        {
+            return (await api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct)).Paths;
+        }
+        catch (CliException e) when (IsUnsupported(e))
+        {
+            return [];
+        }
+    }
+
+    public static Task<BoundPathsDto> BindPathsAsync(
+        this ApiClient api, PathBindRequestDto request, CancellationToken ct) =>
+        api.PostAsync(
+            $"{Collection}/bind", ApiBody.Of(request, PathJson.Wire.PathBindRequestDto), PathJson.Wire.BoundPathsDto,
+            ct);
+
+    public static Task<BoundPathsDto> ResetPathAsync(
+        this ApiClient api, string path, string? node, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With($"{Collection}/reset", ("path", path), ("node", node)), body: null,
+            PathJson.Wire.BoundPathsDto, ct);
+
+    /// <summary>One line for each service that loses its paths when the node is drained or removed.</summary>
+    public static async Task<string> PathWarningsAsync(this ApiClient api, string node, CancellationToken ct)
+    {
+        try
+        {
+            var bound = await api.GetAsync(
+                ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => PathJson.Wire.BoundPathsDto, ct);
+            return string.Concat(bound.Warnings.Select(warning => $"Warning: {warning}\n"));
+        }
+        catch (CliException)
+        {
+            return ""; // older managers bind no paths, and the node command reports all other errors
+        }
+    }
+}

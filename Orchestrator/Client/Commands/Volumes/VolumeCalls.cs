@@ -1,0 +1,20 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Volumes;
+
+/// <summary>Volume queries that tolerate a missing volume.</summary>
+internal static class VolumeCalls
+{
+    /// <returns>none if the volume does not exist</returns>
+    public static async Task<IReadOnlyList<VolumeCopyDto>> CopiesAsync(ApiClient api, string name, CancellationToken ct)
+    {
+        try
+        {
+            return (await api.GetVolumeAsync(name, ct)).Copies;
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            return [];
+        }
+    }
+}

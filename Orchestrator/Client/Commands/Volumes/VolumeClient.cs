@@ -1,0 +1,57 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Volumes;
+
+/// <summary>API calls for volumes.</summary>
+internal static class VolumeClient
+{
+    private const string Collection = "swarmnet/v1/volumes";
+
+    public static ArgumentKind Kind { get; } = new("volume", async (api, ct) =>
+        (await api.ListVolumesAsync(null, ct)).Select(volume => volume.Name));
+
+    /// <param name="node">null: all nodes</param>
+    public static Task<IReadOnlyList<ClusterVolumeDto>> ListVolumesAsync(
+        this ApiClient api, string? node, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With($"/{Collection}", ("node", node)), () => VolumeJson.Wire.IReadOnlyListClusterVolumeDto, ct);
+
+    public static Task<ClusterVolumeDto> GetVolumeAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(ApiQuery.Path(Collection, name), () => VolumeJson.Wire.ClusterVolumeDto, ct);
+
+    public static Task<ApiDocument<ClusterVolumeDto>> InspectVolumeAsync(
+        this ApiClient api, string name, CancellationToken ct) =>
+        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => VolumeJson.Wire.ClusterVolumeDto, ct);
+
+    public static Task ResetVolumeAsync(
+        this ApiClient api, string name, string? node, string? copy, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(ApiQuery.Path(Collection, name, "/reset"), ("node", node), ("copy", copy)), body: null, ct);
+
+    public static Task<VolumeMoveDto> MoveVolumeAsync(
+        this ApiClient api, string name, string node, string? from, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(ApiQuery.Path(Collection, name, "/move"), ("node", node), ("from", from)), body: null,
+            VolumeJson.Wire.VolumeMoveDto, ct);
+
+    public static Task<VolumeMoveDto> CancelVolumeMoveAsync(
+        this ApiClient api, string name, string? from, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(ApiQuery.Path(Collection, name, "/move/cancel"), ("from", from)), body: null,
+            VolumeJson.Wire.VolumeMoveDto, ct);
+
+    public static Task<VolumeMoveDto> GetVolumeMoveAsync(this ApiClient api, string id, CancellationToken ct) =>
+        api.GetAsync(ApiQuery.Path("swarmnet/v1/volume-moves", id), () => VolumeJson.Wire.VolumeMoveDto, ct);
+
+    public static Task<NodeVolumeMovesDto> GetNodeVolumeMovesAsync(
+        this ApiClient api, string node, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.Path("swarmnet/v1/nodes", node, "/volume-moves"), () => VolumeJson.Wire.NodeVolumeMovesDto, ct);
+
+    public static Task RemoveVolumeAsync(
+        this ApiClient api, string name, string? node, bool onlyStale, string? copy, CancellationToken ct) =>
+        api.DeleteAsync(
+            ApiQuery.With(
+                ApiQuery.Path(Collection, name), ("node", node), ("stale", onlyStale ? "1" : null), ("copy", copy)),
+            ct);
+}

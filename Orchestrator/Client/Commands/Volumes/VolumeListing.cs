@@ -1,0 +1,79 @@
+using Orchestrator.Client.Commands.Backups;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Volumes;
+
+/// <summary><c>volume ls</c> and <c>volume inspect</c>.</summary>
+internal static class VolumeListing
+{
+    private static readonly string[] Shown = ["Name", "Node", "NodeState", "State", "UsedBy", "EngineName"];
+
+    public static CliCommand BuildList() => new("volume ls", "List the local volumes of services.", ListAsync)
+    {
+        Examples = ["swarmnet volume ls", "swarmnet volume ls --node node2"],
+        Flags =
+        [
+            Flag.Text("--node", "List only the volumes on this node", "node"), Flag.Format(),
+            Flag.Quiet("Only print names"),
+        ],
+    };
+
+    public static CliCommand BuildInspect() => new(
+        "volume inspect", "Show the details of volumes.", (run, ct) => InspectRun.ShowAsync(
+            run,
+            name => NameSearch.WithHintAsync(run, VolumeClient.Kind, name, run.Api.InspectVolumeAsync, ct),
+            volume => Write(run, volume)))
+    {
+        Examples = ["swarmnet volume inspect --pretty shop_data"],
+        Names = VolumeClient.Kind,
+        Flags = InspectRun.Flags("{{.Node}}"),
+    };
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var volumes = (await run.Api.ListVolumesAsync(run.Text("--node"), ct))
+            .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
+        var shown = volumes.Exists(volume => volume.Backup is not null) ? [.. Shown, "LastBackup"] : Shown;
+        if (run.IsOn("--quiet"))
+            volumes.ForEach(volume => run.Out.WriteLine(volume.Name));
+        else
+            new ListView<Row>(Columns(run.Now), shown).Write(
+                run.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume, copy))],
+                run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Column<Row>[] Columns(DateTimeOffset now) =>
+    [
+        new("Name", "NAME", row => row.Volume.Name),
+        new("Node", "NODE", row => row.Copy.Node),
+        new("NodeState", "NODE STATE", row => row.Copy.NodeState),
+        new("State", "STATE", row => row.Copy.State + (row.Copy.Operation is { } text ? $" ({text})" : "")),
+        new("UsedBy", "USED BY", row => string.Join(", ", row.Copy.UsedBy)),
+        new("EngineName", "DOCKER VOLUME", row => row.Copy.EngineName),
+        new("LastBackup", "LAST BACKUP",
+            row => row.Copy == row.Volume.Copies[0] ? BackupReport.Summary(row.Volume.Backup, now) : ""),
+        new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now)),
+    ];
+
+    private static void Write(Invocation run, ClusterVolumeDto volume)
+    {
+        var text = new PrettyText(run.Out);
+        text.Line("Name", volume.Name);
+        text.Line("Move", volume.Move is { } move ? MoveWatcher.StateOf(move) : null);
+        text.Line("Last backup", BackupReport.Summary(volume.Backup, run.Now));
+        foreach (var copy in volume.Copies)
+        {
+            text.Line("Node", $"{copy.Node} ({copy.NodeState})");
+            text.Line("State", copy.State, depth: 1);
+            text.Line("Operation", copy.Operation, depth: 1);
+            text.Line("Docker volume", copy.EngineName, depth: 1);
+            text.List("Data of", copy.Slots, depth: 1);
+            text.List("Used by", copy.UsedBy, depth: 1);
+            text.Line("Created", Ages.Ago(copy.CreatedAt, run.Now), depth: 1);
+            text.Line("Warning", copy.Warning, depth: 1);
+        }
+    }
+
+    private sealed record Row(ClusterVolumeDto Volume, VolumeCopyDto Copy);
+}

@@ -1,0 +1,69 @@
+namespace Orchestrator.Client.Commands.Volumes;
+
+/// <summary><c>volume move</c>.</summary>
+internal static class VolumeMoveCommand
+{
+    public static CliCommand Build() => new(
+        "volume move",
+        "Move a volume and its tasks to another node. The data is copied while the tasks run, and they stop only for "
+        + "the last changes. The old copy is kept until it is pruned.",
+        RunAsync)
+    {
+        Examples = ["swarmnet volume move shop_data node3", "swarmnet volume move --cancel shop_data"],
+        Usage = "VOLUME [NODE]",
+        MinArguments = 1,
+        MaxArguments = 2,
+        Completes = VolumeClient.Kind,
+        Flags =
+        [
+            Flag.Text("--from", "Node whose copy moves, if the volume has one copy per node", "node"),
+            Flag.Switch("--detach", "Do not wait for the move to finish", "-d"),
+            Flag.Switch("--cancel", "Cancel the volume's move, and keep its tasks on their node"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var (name, cancels) = (run.Arguments[0], run.IsOn("--cancel"));
+        if (run.Arguments.Count != (cancels ? 1 : 2))
+            throw CliException.Usage(cancels ? "--cancel takes only the volume's name" : "the target node is missing");
+        var move = cancels
+            ? await run.Api.CancelVolumeMoveAsync(name, run.Text("--from"), ct)
+            : await run.Api.MoveVolumeAsync(name, run.Arguments[1], run.Text("--from"), ct);
+        if (move.Warning is not null)
+            run.Error.WriteLine($"Warning: {move.Warning}.");
+        if (!cancels && move.Volumes.Count > 1)
+            run.Error.WriteLine($"These volumes move too, because they share tasks with {name}: "
+                + string.Join(", ", move.Volumes.Skip(1)));
+        if (!run.IsOn("--detach"))
+        {
+            move = await FollowAsync(run, name, move, ct);
+            if (move.Phase != (cancels ? VolumeMoveDto.Cancelled : VolumeMoveDto.Completed))
+                throw new CliException(ExitCode.Failed, MoveWatcher.Describe(move), null,
+                    $"The volume is still on node {move.From}.");
+            run.Error.WriteLine(MoveWatcher.Describe(move));
+            if (!cancels)
+                run.Error.WriteLine($"The old copy on node {move.From} is kept. To delete it: swarmnet volume rm "
+                    + $"--stale {string.Join(' ', move.Volumes)}");
+            if (move.Message is not null)
+                return ExitCode.Failed;
+        }
+        run.Out.WriteLine(name);
+        return ExitCode.Ok;
+    }
+
+    private static async Task<VolumeMoveDto> FollowAsync(
+        Invocation run, string name, VolumeMoveDto move, CancellationToken ct)
+    {
+        try
+        {
+            return await new MoveWatcher(run).FollowAsync(move, ct);
+        }
+        catch (Exception e) when (e is OperationCanceledException or CliException)
+        {
+            run.Error.WriteLine(
+                $"The move continues: see swarmnet volume ls. To cancel it: swarmnet volume move --cancel {name}");
+            throw;
+        }
+    }
+}

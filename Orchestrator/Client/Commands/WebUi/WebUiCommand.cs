@@ -1,0 +1,88 @@
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.WebUi;
+
+/// <summary>Opens the web UI, and manages its access tokens.</summary>
+internal static class WebUiCommand
+{
+    public static CliCommand Build() => new(
+        "ui", "Open the cluster's web UI in a browser.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet ui", "swarmnet ui --read-only --for 720h", "swarmnet ui --ls",
+            "swarmnet ui --revoke 3k2v9x0c8a7m5q1w4e6r8t0y2",
+        ],
+        Flags =
+        [
+            Flag.Text("--for", "Lifetime of the access token (default 12h)", "duration"),
+            Flag.Switch("--read-only", "Create a token that can view everything but change nothing", "--look-only"),
+            Flag.Switch("--no-open", "Print the URL without opening a browser"),
+            Flag.Switch("--ls", "List the web UI tokens, without their secrets"),
+            Flag.Text("--format", "Output format of --ls: table, json, or a template like '{{.ID}}'", "format"),
+            Flag.List("--revoke", "Revoke a web UI token by its id", "id"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var createsToken = !run.IsOn("--ls") && run.List("--revoke").Count == 0;
+        if (!createsToken && (run.Text("--for") is not null || run.IsOn("--read-only")))
+            run.Error.WriteLine("Warning: --for and --read-only have no effect with --ls or --revoke");
+        if (run.Has("--format") && !run.IsOn("--ls"))
+            run.Error.WriteLine("Warning: --format has no effect without --ls");
+        foreach (var id in run.List("--revoke"))
+        {
+            await run.Api.RevokeTokenAsync(id, ct);
+            run.Out.WriteLine(id);
+        }
+        if (run.IsOn("--ls"))
+            await ListAsync(run, ct);
+        else if (createsToken)
+            await OpenAsync(run, ct);
+        return ExitCode.Ok;
+    }
+
+    private static async Task ListAsync(Invocation run, CancellationToken ct) => new ListView<PageTokenDto>(
+        [
+            new("ID", "ID", token => token.Id),
+            new("May", "MAY", token => token.LooksOnly ? "look" : "change"),
+            new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, run.Now)),
+            new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - run.Now).ToLowerInvariant()),
+        ], ["ID", "May", "CreatedAt", "ExpiresAt"])
+        .Write(run.Out, await run.Api.ListTokensAsync(ct), run.Text("--format"));
+
+    private static async Task OpenAsync(Invocation run, CancellationToken ct)
+    {
+        var looksOnly = run.IsOn("--read-only");
+        var token = await run.Api.CreateTokenAsync(new PageTokenRequestDto
+        {
+            Seconds = run.Parse("--for", ParseSeconds) ?? 0,
+            LooksOnly = looksOnly,
+        }, ct);
+        var address = token.Address!;
+        var isOpen = run.Context.OutIsTerminal && !run.IsOn("--no-open") && run.Context.OpenPage(address);
+        run.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "
+            + $"can {(looksOnly ? "view" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
+        run.Error.WriteLine();
+        await run.Error.FlushAsync(ct);
+        run.Out.WriteLine(address);
+        await run.Out.FlushAsync(ct);
+        if (token.Fingerprint is { } fingerprint)
+            run.Error.WriteLine(
+                $"\nThe browser will warn about an untrusted certificate. SHA-256 fingerprint:\n{fingerprint}");
+        if (IsFarAway(run, address) is { } port)
+            run.Error.WriteLine($"\nThe web UI listens on localhost only. On your own machine, first run:\n"
+                + $"    ssh -L {port}:127.0.0.1:{port} {run.Context.SshDestination()}");
+    }
+
+    /// <summary>The API takes 0 for the usual time.</summary>
+    public static long ParseSeconds(string text) =>
+        DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
+            ? seconds : throw new FormatException("the lifetime must be at least 1s");
+
+    /// <returns>the port, when whoever asks sits at another host than the one that is served</returns>
+    private static string? IsFarAway(Invocation run, string address) =>
+        !string.IsNullOrEmpty(run.Context.Variable("SSH_CONNECTION"))
+            && new Uri(address) is { IsLoopback: true } uri ? Invariantly.Text((ulong)uri.Port) : null;
+}

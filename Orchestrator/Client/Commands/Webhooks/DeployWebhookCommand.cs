@@ -1,0 +1,83 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Webhooks;
+
+/// <summary>Secret addresses through which a registry or a pipeline gives a service new images.</summary>
+internal static class DeployWebhookCommand
+{
+    private static readonly string[] Shown = ["ID", "Service", "CreatedAt"];
+
+    public static CliCommand Build() => new(
+        "service webhook", "Create a deploy webhook: a secret URL that updates the service's image on a POST request.",
+        RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet service webhook web", "swarmnet service webhook --ls", "swarmnet service webhook --rm 4k2j9x",
+            "curl -X POST 'URL?tag=1.2'",
+        ],
+        Usage = "SERVICE | --ls [SERVICE] | --rm ID [ID...]",
+        MaxArguments = CliCommand.Unlimited,
+        Completes = ServiceClient.Kind,
+        Flags =
+        [
+            Flag.Switch("--ls", "List the deploy webhooks of one or all services, without their URLs"),
+            Flag.Switch("--rm", "Remove deploy webhooks by id; their URLs stop working"),
+            Flag.Text("--format", "Output format of --ls: table, json, or a template like '{{.ID}}'", "format"),
+        ],
+    };
+
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var (lists, removes) = (run.IsOn("--ls"), run.IsOn("--rm"));
+        if (lists && removes)
+            throw CliException.Usage("--ls and --rm cannot be used together", InCommand);
+        if (run.Has("--format") && !lists)
+            run.Error.WriteLine("Warning: --format has no effect without --ls");
+        if (removes)
+            return run.Arguments.Count > 0
+                ? RemoveAsync(run, ct)
+                : throw CliException.Usage(
+                    "--rm requires a webhook id", InCommand, "List ids: swarmnet service webhook --ls");
+        if (run.Arguments.Count > 1 || (run.Arguments.Count == 0 && !lists))
+            throw CliException.Usage("specify exactly one service", InCommand, "swarmnet service webhook SERVICE");
+        return lists ? ListAsync(run, ct) : CreateAsync(run, ct);
+    }
+
+    private const string InCommand = "in \"swarmnet service webhook\"";
+
+    private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
+    {
+        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        var hook = await run.Api.CreateDeployWebhookAsync(service.Id, ct);
+        run.Error.WriteLine($"Anyone who posts to this URL can update {hook.ServiceName}. It is shown only once:");
+        await run.Error.FlushAsync(ct);
+        run.Out.WriteLine(hook.Address + hook.Path);
+        if (hook.Address is null)
+            run.Error.WriteLine("This manager has no webhook listener. Use this path on a manager started with "
+                + "--hook-addr IP:PORT.");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var service = run.Arguments.Count > 0 ? (await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id : null;
+        var hooks = await run.Api.ListDeployWebhooksAsync(service, ct);
+        new ListView<ServiceHookDto>(Columns(run.Now), Shown).Write(run.Out, hooks, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Task<int> RemoveAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async id =>
+    {
+        await run.Api.RemoveDeployWebhookAsync(id, ct);
+        run.Out.WriteLine(id);
+    });
+
+    private static Column<ServiceHookDto>[] Columns(DateTimeOffset now) =>
+    [
+        new("ID", "ID", hook => hook.Id),
+        new("Service", "SERVICE", hook => hook.ServiceName),
+        new("CreatedAt", "CREATED", hook => Ages.Ago(hook.CreatedAt, now)),
+    ];
+}

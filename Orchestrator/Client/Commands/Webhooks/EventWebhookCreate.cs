@@ -1,0 +1,100 @@
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Webhooks;
+
+internal static class EventWebhookCreate
+{
+    private const int TargetsFormat = 16;
+
+    public static CliCommand Build() => new(
+        "webhook create", "Create a webhook that receives cluster events.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet webhook create --url https://HOST/PATH --event task.failed --event 'service.*' alarm",
+            "swarmnet webhook create --url https://HOST/PATH --event '*' --filter service=web web-news",
+            "swarmnet webhook create --url nats://HOST:4222 --nats-creds-file FILE --event '*' queue",
+            "swarmnet webhook create --url https://HOST/PATH --payload slack --event task.failed chat",
+        ],
+        Usage = "NAME",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Flags =
+        [
+            Flag.Text(
+                "--url", "Receiver: https://HOST/PATH, plugin://NAME, or comma-separated nats:// or tls:// servers",
+                "url"),
+            Flag.List("--event", "Events to send: task.failed, service.*, or * for all; can be repeated", "event"),
+            Flag.Filter("type, event, service, node, task, network, secret, config, label"),
+            Flag.Text("--secret-file", "File with the secret used to sign requests (default: generated)", "file"),
+            Flag.Switch("--allow-local", "Allow a URL that points to the manager itself or a link-local address"),
+            Flag.Text("--payload", "Format of HTTP requests: cloudevents (default) or slack", "format"),
+            Flag.Text("--nats-subject", "Prefix of the NATS subjects (default: swarmnet)", "subject"),
+            Flag.Text("--nats-token-file", "File with the token for NATS", "file"),
+            Flag.Text("--nats-user", "Username for NATS; requires --nats-password-file", "name"),
+            Flag.Text("--nats-password-file", "File with the password for NATS", "file"),
+            Flag.Text("--nats-creds-file", "NATS credentials file with a user's JWT and NKey seed", "file"),
+            Flag.Text("--nats-ca-file", "PEM file with the CAs of the NATS servers; makes TLS mandatory", "file"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        if (run.Text("--url") is not { Length: > 0 } url)
+            throw CliException.Usage("--url is required", "in \"swarmnet webhook create\"");
+        var request = new HookSpecDto
+        {
+            Name = run.Arguments[0],
+            Url = url,
+            Events = run.List("--event"),
+            Filters = [.. run.Filters().Select(filter => $"{filter.Key}={filter.Value}")],
+            Secret = Read(run, "--secret-file"),
+            AllowLocal = run.IsOn("--allow-local"),
+            Payload = run.Choice("--payload", "cloudevents", "slack"),
+            Nats = NatsOf(run),
+        };
+        if (request.Payload == "slack" || request.Nats is not null
+            || url.ToLowerInvariant().Split("://")[0] is "nats" or "tls" or "plugin")
+            await run.Api.RequireFormatAsync(TargetsFormat, "webhooks for NATS, Slack and plugins", ct);
+        var answer = await run.Api.CreateEventWebhookAsync(request, ct);
+        if (answer.Secret is null)
+        {
+            run.Out.WriteLine(answer.Id);
+            return ExitCode.Ok;
+        }
+        run.Error.WriteLine("The receiver uses this secret to verify request signatures. It is shown only once:");
+        await run.Error.FlushAsync(ct);
+        run.Out.WriteLine(answer.Secret);
+        return ExitCode.Ok;
+    }
+
+    private static HookNatsDto? NatsOf(Invocation run)
+    {
+        var nats = new HookNatsDto
+        {
+            Subject = run.Text("--nats-subject"),
+            Token = Read(run, "--nats-token-file"),
+            User = run.Text("--nats-user"),
+            Password = Read(run, "--nats-password-file"),
+            Creds = Read(run, "--nats-creds-file"),
+            CaCertificate = Read(run, "--nats-ca-file"),
+        };
+        return nats == new HookNatsDto() ? null : nats;
+    }
+
+    private static string? Read(Invocation run, string flag)
+    {
+        if (run.Text(flag) is not { } file)
+            return null;
+        try
+        {
+            return SavedText.Decode(run.Context.ReadFile(file)).Trim() is { Length: > 0 } text
+                ? text
+                : throw new FormatException("the file is empty");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            throw CliException.Usage($"cannot read the file: {e.Message}", $"in {flag} {file}");
+        }
+    }
+}

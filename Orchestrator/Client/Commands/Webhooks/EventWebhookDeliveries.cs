@@ -1,0 +1,77 @@
+using System.Globalization;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Webhooks;
+
+/// <summary>What became of events on their way to a hook's address, and sending them once more.</summary>
+internal static class EventWebhookDeliveries
+{
+    public static CliCommand Build() => new(
+        "webhook deliveries", "Show the delivery status of a webhook's recent events.", ShowAsync)
+    {
+        Examples = ["swarmnet webhook deliveries alarm"],
+        Usage = "WEBHOOK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = EventWebhookClient.Kind,
+        Flags = [Flag.Format("table or json")],
+    };
+
+    public static CliCommand BuildRedeliver() => new(
+        "webhook redeliver", "Resend one or more events from the last 24 hours.", RedeliverAsync)
+    {
+        Examples = ["swarmnet webhook redeliver alarm 41-0", "swarmnet webhook redeliver --from 41-0 alarm"],
+        Usage = "WEBHOOK [CURSOR]",
+        MinArguments = 1,
+        MaxArguments = 2,
+        Completes = EventWebhookClient.Kind,
+        Flags = [Flag.Text("--from", "Resend the event at this cursor and all later events", "cursor")],
+    };
+
+    private static async Task<int> ShowAsync(Invocation run, CancellationToken ct)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var all = await NameSearch.WithHintAsync(
+            run, EventWebhookClient.Kind, run.Arguments[0], run.Api.ListDeliveriesAsync, ct);
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(EventWebhookClient.ToJson(all)));
+        else
+            Write(run, all);
+        return ExitCode.Ok;
+    }
+
+    private static void Write(Invocation run, IReadOnlyList<HookDeliveryDto> all)
+    {
+        var table = new TextTable();
+        table.Add("PLACE", "EVENT", "OBJECT", "STATE", "TRIES", "LAST TRY", "ANSWER");
+        foreach (var one in all)
+            table.Add(
+                one.Place, one.Event, one.Subject, StateOf(one, run.Now),
+                one.Tries.ToString(CultureInfo.InvariantCulture), Ages.Ago(one.LastTry, run.Now), AnswerOf(one));
+        table.WriteTo(run.Out);
+    }
+
+    private static string StateOf(HookDeliveryDto one, DateTimeOffset now) => one.NextTry is { } next
+        ? $"{one.State}, again in {Ages.Describe(next - now).ToLowerInvariant()}"
+        : one.State;
+
+    private static string AnswerOf(HookDeliveryDto one) => string.Join(": ", new[]
+    {
+        one.Status?.ToString(CultureInfo.InvariantCulture), one.Error,
+    }.OfType<string>());
+
+    private static async Task<int> RedeliverAsync(Invocation run, CancellationToken ct)
+    {
+        var (name, from) = (run.Arguments[0], run.Text("--from"));
+        var place = run.Arguments.Count > 1 ? run.Arguments[1] : null;
+        if (place is null == from is null)
+            throw CliException.Usage(
+                "specify either CURSOR or --from", "in \"swarmnet webhook redeliver\"",
+                $"One event: swarmnet webhook redeliver {name} CURSOR. To include all later events: --from CURSOR.\n"
+                + $"Cursors are in the PLACE column of: swarmnet webhook deliveries {name}");
+        await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, (id, token) =>
+            run.Api.RedeliverEventsAsync(id, place, from, token), ct);
+        run.Out.WriteLine(name);
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,191 @@
+using System.Security.Cryptography;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Contexts;
+
+/// <summary>Chooses a command's daemon, credential and namespace: flags, then the environment, then the current
+/// context.</summary>
+internal sealed class AddressSelection(GlobalOptions options, CliContext context)
+{
+    public const string ContextVariable = "SWARMNET_CONTEXT";
+
+    private const string TokenVariable = "SWARMNET_TOKEN";
+    private const string TokenFileVariable = "SWARMNET_TOKEN_FILE";
+    private const string CaVariable = "SWARMNET_CA_CERT";
+
+    /// <summary>False where the process may exit before a renewed login is saved, which would lose it.</summary>
+    public bool RenewsLogin { get; init; } = true;
+
+    /// <returns>one name or a comma-separated list; <see cref="ContextStore.Default"/> if a host is given</returns>
+    public string ContextName()
+    {
+        if (context.FixedAddress is not null)
+            return (options.Host ?? options.Context) is null
+                ? ContextStore.Default
+                : throw CliException.Usage($"{(options.Host is null ? "--context" : "--host")} is not available here");
+        if (options.Context is not null || options.Host is not null)
+            return options.Context ?? ContextStore.Default;
+        return (Variable(ContextVariable), Variable(ApiAddress.Variable)) switch
+        {
+            (null, null) => ContextStore.Find(context)?.Current() ?? ContextStore.Default,
+            (null, _) => ContextStore.Default,
+            (var name, null) => name,
+            _ => throw CliException.Usage(
+                $"both {ContextVariable} and {ApiAddress.Variable} are set", null,
+                "Unset one of them, or choose with --context or --host."),
+        };
+    }
+
+    /// <returns>the caller disposes its <see cref="ApiAddress.Transport"/></returns>
+    public ApiAddress Select()
+    {
+        var name = ContextName();
+        var saved = name == ContextStore.Default ? null : ContextStore.Of(context).Read(name);
+        var space = options.Namespace is { } flag ? GlobalOptions.CheckNamespace(flag, "in --namespace")
+            : Variable(GlobalOptions.NamespaceVariable) is { } variable
+                ? GlobalOptions.CheckNamespace(variable, $"in {GlobalOptions.NamespaceVariable}")
+                : saved?.Namespace is { } setting ? GlobalOptions.CheckNamespace(setting, $"in context {name}") : null;
+        return (context.FixedAddress ?? Connect(name, saved)) with { Namespace = space };
+    }
+
+    /// <summary>A Docker engine, reached as Docker's client reaches it.</summary>
+    /// <param name="certificates">the directory with ca.pem, cert.pem and key.pem; null for Docker's variables</param>
+    /// <returns>the caller disposes its <see cref="ApiAddress.Transport"/></returns>
+    public ApiAddress OfEngine(string text, string? certificates, string flag)
+    {
+        if (context.FixedAddress is not null)
+            throw CliException.Usage($"{flag} is not available here");
+        try
+        {
+            var address = ApiAddress.Parse(text);
+            if (!address.IsTcp && certificates is not null)
+                throw new FormatException("certificates apply only to a tcp:// address");
+            if (address.Ssh is { } ssh)
+            {
+                // The options and the host, without the remote command.
+                string[] login = [.. ssh.Arguments.Take(ssh.Arguments.TakeWhile(word => word != "--").Count() + 2)];
+                string[] socket = ssh.SocketPath is null ? [] : ["--host", $"unix://{ssh.SocketPath}"];
+                return address with
+                {
+                    Transport = ApiConnection.Through(
+                        () => context.StartSsh([.. login, "docker", .. socket, "system", "dial-stdio"])),
+                };
+            }
+            if (address.IsTcp && (Variable("DOCKER_TLS_VERIFY") is not null || ApiAddress.RequiresTls(text)))
+                certificates ??= Variable("DOCKER_CERT_PATH") ?? Variable("DOCKER_CONFIG")
+                    ?? Path.Combine(Variable("HOME") ?? "/", ".docker");
+            return certificates is null ? address
+                : address with { Transport = ApiConnection.ToEngine(Pem("ca"), Pem("cert"), Pem("key")) };
+        }
+        catch (Exception e) when (e is FormatException or CryptographicException)
+        {
+            throw CliException.Usage(e.Message, e is FormatException ? $"in {flag}" : $"in {certificates}");
+        }
+
+        string Pem(string name) =>
+            CredentialFile.ReadText(context, Path.Combine(certificates!, $"{name}.pem"), $"the TLS files for {flag}");
+    }
+
+    /// <summary>A comma separates TCP addresses, but may be part of a socket's path.</summary>
+    public static string[] SplitHosts(string text) =>
+        text.StartsWith('/') || text.StartsWith("unix:", StringComparison.Ordinal)
+            ? [text]
+            : text.Split(',', StringSplitOptions.TrimEntries);
+
+    /// <summary>For the routes that need no credential.</summary>
+    public static ApiAddress ForSignIn(string name, ClusterContext saved, TimeProvider clock) =>
+        Over(TargetOf(name, saved.WithoutCredential()) with { HealthPath = SignInClient.Root }, clock);
+
+    private ApiAddress Connect(string name, ClusterContext? saved)
+    {
+        var hosts = options.Host ?? (saved is null && options.Context is null ? Variable(ApiAddress.Variable) : null);
+        var settings = saved ?? new ClusterContext { Hosts = [ApiAddress.Default] };
+        if (hosts is not null)
+            settings = settings with { Hosts = SplitHosts(hosts) };
+        List<string> sources = [options.Host is not null ? "--host" : saved is not null ? $"context {name}"
+            : hosts is not null ? ApiAddress.Variable : $"the default address {ApiAddress.Default}"];
+        settings = WithVariables(settings, name, sources);
+        try
+        {
+            settings.Validated();
+        }
+        catch (FormatException e)
+        {
+            throw CliException.Usage(e.Message, $"in {string.Join(", ", sources)}", sources.Count == 1 ? null
+                : $"Set {ApiAddress.Variable} to tcp://MANAGER:2376 and {CaVariable} to the CA certificate's path,\n"
+                    + "or unset these variables.");
+        }
+        if (settings.CaCertificate is not null)
+            return Over(WithCredential(TargetOf(saved is null ? null : name, settings), settings), context.Clock);
+        var address = ApiAddress.Parse(settings.Hosts[0]);
+        return address.Ssh is { } ssh
+            ? address with { Transport = ApiConnection.Through(() => context.StartSsh(ssh.Arguments)) }
+            : address;
+    }
+
+    /// <summary>A variable supplies only what the context lacks: it may be meant for another cluster.</summary>
+    private ClusterContext WithVariables(ClusterContext settings, string name, List<string> sources)
+    {
+        if (Variable(CaVariable) is { } path)
+        {
+            Use(CaVariable, settings.CaCertificate is not null, "a CA certificate");
+            settings = settings with { CaCertificate = CredentialFile.ReadText(context, path, CaVariable) };
+        }
+        if (VariableToken() is { } token)
+        {
+            Use(Variable(TokenVariable) is null ? TokenFileVariable : TokenVariable, settings.HasCredential,
+                "a credential");
+            settings = settings with { Token = token };
+        }
+        return settings;
+
+        void Use(string variable, bool isTaken, string what) => sources.Add(isTaken
+            ? throw CliException.Usage($"{variable} is set, but context {name} has {what}", null, $"Unset {variable}.")
+            : variable);
+    }
+
+    private string? VariableToken() => (Variable(TokenVariable), Variable(TokenFileVariable)) switch
+    {
+        (var token, null) => token?.Trim(),
+        (null, "-") => throw CliException.Usage($"{TokenFileVariable} is read repeatedly, so it cannot be -"),
+        (null, var path) => CredentialFile.Read(context, path, TokenFileVariable,
+            bytes => ClusterContext.CheckToken(SavedText.Decode(bytes).Trim())),
+        _ => throw CliException.Usage($"both {TokenVariable} and {TokenFileVariable} are set", null, "Unset one."),
+    };
+
+    private TlsTarget WithCredential(TlsTarget target, ClusterContext settings)
+    {
+        var name = target.Context;
+        var import = $"Import a new credential from an administrator: swarmnet context import --force {name} FILE";
+        if (settings.CertificateExpiry() is { } expiry && expiry <= context.Clock.GetUtcNow())
+            throw new CliException(
+                ExitCode.Unreachable, $"the client certificate of context {name} expired at {expiry:u}", null, import);
+        if (name is null || (Variable(TokenVariable) ?? Variable(TokenFileVariable)) is not null)
+            return target with
+            {
+                Token = _ => Task.FromResult(VariableToken()),
+                CredentialHint = $"Set {TokenVariable} or {TokenFileVariable} to a valid token.",
+            };
+        if (settings.Login is not null || !settings.HasCredential)
+            return target with
+            {
+                Token = RenewsLogin
+                    ? new LoginRenewal(context, name, settings).TokenAsync
+                    : _ => Task.FromResult(settings.Login?.Token),
+                CredentialHint = LoginRenewal.HintFor(name),
+            };
+        return target with { Token = _ => Task.FromResult(settings.Token), CredentialHint = import };
+    }
+
+    private static TlsTarget TargetOf(string? name, ClusterContext settings) => new(
+        [.. settings.Hosts.Select(host => ApiAddress.Parse(host).Authority).Distinct(StringComparer.Ordinal)],
+        settings.CaCertificate!)
+    {
+        Context = name, Certificate = settings.Certificate, Key = settings.Key,
+    };
+
+    private static ApiAddress Over(TlsTarget target, TimeProvider clock) =>
+        new ApiAddress(null, TlsTarget.ServerName) { Transport = ApiConnection.OverTls(target, clock) };
+
+    private string? Variable(string name) => context.Variable(name) is { Length: > 0 } text ? text : null;
+}

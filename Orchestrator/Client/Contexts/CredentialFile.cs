@@ -1,0 +1,32 @@
+namespace Orchestrator.Client.Contexts;
+
+/// <summary>Reads a certificate, key, token or context archive. The path <c>-</c> is standard input.</summary>
+internal static class CredentialFile
+{
+    private const int MaxBytes = 1 << 20;
+
+    /// <param name="source">the flag or variable that names the file</param>
+    public static string ReadText(CliContext context, string path, string source) =>
+        Read(context, path, source, bytes => SavedText.Decode(bytes).Trim());
+
+    /// <param name="parse">may throw a <see cref="FormatException"/></param>
+    public static T Read<T>(CliContext context, string path, string source, Func<byte[], T> parse)
+    {
+        if (path.Contains("-----BEGIN", StringComparison.Ordinal))
+            throw CliException.Usage($"{source} takes the path of a file, not its content");
+        try
+        {
+            using var file = path == "-"
+                ? context.OpenInput()
+                : context.OpenFile(Path.GetFullPath(path, context.Folder));
+            var bytes = new byte[MaxBytes + 1];
+            var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+            return length <= MaxBytes ? parse(bytes[..length]) : throw new FormatException("it is larger than 1 MiB");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            throw CliException.Usage(
+                $"cannot read {(path == "-" ? "standard input" : path)}: {e.Message}", $"in {source}");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Collections.Specialized;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Web;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Contexts;
+
+/// <summary>Receives the browser's redirect from an identity provider on a loopback port (RFC 8252).</summary>
+internal sealed class RedirectListener : IDisposable
+{
+    private const string Route = "/callback";
+    private const int MaxRequestBytes = 64 * 1024;
+
+    /// <summary>Browsers open spare connections, and send nothing on them.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly TcpListener _listener;
+
+    /// <param name="port">0 for any free one</param>
+    public RedirectListener(int port)
+    {
+        _listener = new TcpListener(IPAddress.Loopback, port);
+        try
+        {
+            _listener.Start();
+        }
+        catch (SocketException e)
+        {
+            _listener.Dispose();
+            throw new CliException(
+                ExitCode.Failed, $"cannot listen on 127.0.0.1:{port}: {e.Message}", null,
+                "Use another --port, or --device.");
+        }
+    }
+
+    public string Url => $"http://{_listener.LocalEndpoint}{Route}";
+
+    /// <returns>the query of the first request that has this state; any local program can send others</returns>
+    public async Task<NameValueCollection> ReceiveAsync(string state, TimeProvider clock, CancellationToken ct)
+    {
+        while (true)
+        {
+            using var connection = await _listener.AcceptTcpClientAsync(ct);
+            using var limit = new Deadline(RequestTimeout, clock, ct);
+            NameValueCollection? query = null;
+            try
+            {
+                var stream = connection.GetStream();
+                if ((await ReadHeadAsync(stream, limit.Token)).Split(' ', 3) is ["GET", var target, _]
+                    && target.Split('?', 2) is [Route, var text] && HttpUtility.ParseQueryString(text) is var parsed
+                    && parsed["state"] == state)
+                    query = parsed;
+                await stream.WriteAsync(query is null
+                    ? Response("404 Not Found", "This is not the login that swarmnet is waiting for.")
+                    : Response("200 OK", "You can close this tab and return to the terminal."), limit.Token);
+            }
+            catch (Exception e) when (e is IOException or OperationCanceledException)
+            {
+                ct.ThrowIfCancellationRequested();
+            }
+            if (query is not null)
+                return query;
+        }
+    }
+
+    public void Dispose() => _listener.Dispose();
+
+    private static async Task<string> ReadHeadAsync(Stream stream, CancellationToken ct)
+    {
+        var (buffer, length) = (new byte[MaxRequestBytes], 0);
+        while (length < buffer.Length && buffer.AsSpan(0, length).IndexOf("\r\n\r\n"u8) < 0
+            && await stream.ReadAsync(buffer.AsMemory(length), ct) is var count and > 0)
+            length += count;
+        return Encoding.ASCII.GetString(buffer, 0, length);
+    }
+
+    private static byte[] Response(string status, string text) => Encoding.ASCII.GetBytes(
+        $"HTTP/1.1 {status}\r\nContent-Type: text/plain\r\nContent-Length: {text.Length}\r\n"
+        + $"Cache-Control: no-store\r\nConnection: close\r\n\r\n{text}");
+}

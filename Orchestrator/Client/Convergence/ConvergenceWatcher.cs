@@ -1,0 +1,85 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>Follows a service until it has converged, has failed, the time is over, or the user has seen
+/// enough.</summary>
+internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printer)
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
+
+    private ServiceProgress? _lastProgress;
+
+    public Observation? LastSeen { get; private set; }
+
+    /// <param name="service">id or name</param>
+    /// <param name="timeout">null = as long as it takes</param>
+    /// <exception cref="CliException">paused, rolled back, failed for good, or not converged in time</exception>
+    public async Task<int> WatchAsync(string service, bool isRollback, TimeSpan? timeout, CancellationToken ct)
+    {
+        var reader = new ServiceObserver(run, printer);
+        var tracker = new ConvergenceTracker(isRollback);
+        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line));
+        try
+        {
+            return await poller.WithinAsync(timeout, PollAsync, ct)
+                ? ExitCode.Ok
+                : throw TimedOut(service, timeout ?? TimeSpan.Zero);
+        }
+        catch (OperationCanceledException) when (ct.IsCancellationRequested)
+        {
+            var name = LastSeen?.Name ?? service;
+            run.Error.WriteLine("Stopped watching. The operation continues in the background.");
+            run.Error.WriteLine($"Check progress: swarmnet service ps {name}");
+            return ExitCode.Interrupted;
+        }
+
+        async Task<bool> PollAsync(CancellationToken token)
+        {
+            LastSeen = await reader.ReadAsync(service, token);
+            _lastProgress = ProgressEvaluator.Evaluate(LastSeen);
+            var verdict = tracker.Step(LastSeen, _lastProgress, run.Now);
+            printer?.Show(LastSeen, _lastProgress, verdict);
+            if (verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended)
+                throw Failed(LastSeen, verdict, _lastProgress);
+            return verdict.Kind == VerdictKind.Converged;
+        }
+    }
+
+    public static CliException Failed(Observation service, Verdict verdict, ServiceProgress progress)
+    {
+        var what = verdict.Kind == VerdictKind.RolledBack
+            ? $"service {service.Name} was rolled back: {verdict.Message}"
+            : $"service {service.Name}: {verdict.Message}";
+        var next = verdict.Kind switch
+        {
+            VerdictKind.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
+            VerdictKind.Ended => $"See the task logs: swarmnet service logs {service.Name}",
+            _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
+        };
+        return new CliException(ExitCode.NotConverged, what, Reasons(progress), next);
+    }
+
+    private CliException TimedOut(string service, TimeSpan timeout)
+    {
+        var name = LastSeen?.Name ?? service;
+        var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
+        var count = _lastProgress is { } progress ? $": {progress.Done} of {progress.Total} tasks converged" : "";
+        return new CliException(
+            ExitCode.NotConverged,
+            $"service {name} has not converged within {time}{count}",
+            _lastProgress is null ? null : Reasons(_lastProgress),
+            $"The operation continues in the background. See: swarmnet service ps {name}");
+    }
+
+    /// <summary>What is in the way, each reason once.</summary>
+    public static string? Reasons(ServiceProgress progress)
+    {
+        var reasons = progress.Slots.Where(slot => slot.Reason.Length > 0)
+            .GroupBy(slot => slot.Reason, StringComparer.Ordinal)
+            .Select(group =>
+                $"{group.First().Label}{(group.Count() > 1 ? $" and {group.Count() - 1} more" : "")}: {group.Key}")
+            .Take(3).ToList();
+        return reasons.Count == 0 ? null : string.Join('\n', reasons);
+    }
+}

@@ -1,0 +1,108 @@
+using System.Globalization;
+
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>From what is to how far it is. Pure.</summary>
+internal static class ProgressEvaluator
+{
+    private static readonly string[] Order =
+    [
+        "new", "allocated", "pending", "assigned", "accepted", "preparing", "ready", "starting", "running", "complete",
+        "shutdown", "failed", "rejected",
+    ];
+
+    private static readonly int Running = Rank("running");
+    private static readonly int Complete = Rank("complete");
+
+    /// <summary>Place in the life of a task; −1 for states that no longer count.</summary>
+    public static int Rank(string state) => Array.IndexOf(Order, state);
+
+    public static ServiceProgress Evaluate(Observation service)
+    {
+        // A replacement on a node that is down, or newer than the node list, still shows that its slot has not ended.
+        var replaced = service.Tasks.Where(task => !service.IsGlobal && IsWanted(task)).Select(task => task.Slot)
+            .ToHashSet();
+        var slots = service.Tasks
+            .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && Counts(service, task))
+            .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
+            .OrderBy(group => group.Key, StringComparer.Ordinal)
+            .Select(NewestWishFirst)
+            .ToLookup(tasks => service.IsJob || IsWanted(tasks[0])
+                || (IsOver(service, tasks[0]) && !replaced.Contains(tasks[0].Slot)));
+        var current = slots[true].ToList();
+        var total = service.IsGlobal ? current.Count : service.Wanted;
+        var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
+        if (!service.IsGlobal)
+            AddMissing(shown, slots[false].Select(tasks => Failures(null, tasks)).Where(reason => reason.Length > 0)
+                .ToList(), total);
+        var done = current.Count(tasks => IsDone(service, tasks));
+        return new ServiceProgress(shown, done, total)
+        {
+            Failed = current.Count(tasks => IsOver(service, tasks[0]) && !IsDone(service, tasks)),
+            Leaving = service.Tasks.Count(task => !IsWanted(task) && IsThere(service, task))
+                + service.Former.Count(task => IsThere(service, task)),
+        };
+    }
+
+    /// <summary>What a lost node runs is replaced; what has ended there stays so.</summary>
+    private static bool Counts(Observation service, ObservedTask task) =>
+        task.NodeId.Length == 0 || service.Nodes.ContainsKey(task.NodeId)
+        || (!service.IsGlobal && Rank(task.State) > Running);
+
+    private static List<ObservedTask> NewestWishFirst(IEnumerable<ObservedTask> slot) =>
+    [
+        .. slot.OrderBy(task => Rank(task.DesiredState)).ThenBy(task => IsWanted(task) ? Rank(task.State) : 0)
+            .ThenByDescending(task => task.CreatedAt),
+    ];
+
+    private static bool IsWanted(ObservedTask task) =>
+        Rank(task.DesiredState) is var rank && rank >= 0 && rank <= Complete;
+
+    private static bool IsThere(Observation service, ObservedTask task) =>
+        service.Nodes.ContainsKey(task.NodeId) && Rank(task.State) is var rank && rank >= 0 && rank <= Running;
+
+    /// <summary>
+    /// The last task of its slot has ended, and nothing is to follow. An earlier specification may have left such a
+    /// task behind when the service goes back to it: then another one still has the slot.
+    /// </summary>
+    private static bool IsOver(Observation service, ObservedTask last) =>
+        last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
+        && !service.Former.Any(task => task.Slot == last.Slot && IsWanted(task));
+
+    private static bool IsDone(Observation service, List<ObservedTask> tasks) => service.IsJob
+        ? tasks.Any(task => task.State == "complete")
+        : tasks[0].State == "running" || (tasks[0].State == "complete" && IsOver(service, tasks[0]));
+
+    /// <summary>Slots without a task that should run, with what ended the last ones.</summary>
+    private static void AddMissing(List<SlotProgress> shown, List<string> reasons, int total)
+    {
+        for (var (i, used) = (shown.Count, 0); i < total; i++, used++)
+            shown.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(used) ?? ""));
+    }
+
+    private static string Label(Observation service, ObservedTask task, int index, int total) => service.IsGlobal
+        ? service.Nodes.GetValueOrDefault(task.NodeId, task.NodeId.Length == 0 ? "no node yet" : task.NodeId)
+        : $"{index + 1}/{Math.Max(total, index + 1)}";
+
+    private static SlotProgress Describe(string label, Observation service, List<ObservedTask> tasks)
+    {
+        var current = tasks[0];
+        if (IsDone(service, tasks))
+            return new SlotProgress(label, service.IsJob ? "complete" : current.State, "");
+        if (IsOver(service, current))
+            return new SlotProgress(label, "ended", Failures(null, tasks));
+        return new SlotProgress(
+            label, current.State, current.Reason.Length > 0 ? current.Reason : Failures(current, tasks));
+    }
+
+    private static string Failures(ObservedTask? current, List<ObservedTask> tasks)
+    {
+        var failed = tasks.Where(task => task != current && task.State is "failed" or "rejected")
+            .OrderBy(task => task.CreatedAt).ToList();
+        if (failed.Count == 0)
+            return "";
+        var times = failed.Count == 1 ? "failed once" : $"failed {failed.Count} times, last";
+        var last = failed[^1];
+        return $"{times}: {(last.Reason.Length > 0 ? last.Reason : last.State)}";
+    }
+}

@@ -1,0 +1,68 @@
+using System.Text;
+
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>Shows successive states: redrawn in place on a terminal, otherwise each line once when it
+/// changes.</summary>
+internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool redraw)
+{
+    private IReadOnlyList<string> _last = [];
+
+    public static ProgressPrinter For(CliContext context)
+    {
+        var redraw = context.ErrorIsTerminal && !context.IsDumb;
+        return new ProgressPrinter(context.Error, redraw ? OnTerminal(context) : LineStyle.Plain, redraw);
+    }
+
+    private static LineStyle OnTerminal(CliContext context)
+    {
+        var (width, height) = context.TerminalSize();
+        return new LineStyle(true, context.ErrorIsColoured, Math.Clamp(height - 4, 1, 20), width);
+    }
+
+    public void Show(Observation service, ServiceProgress progress, Verdict verdict) =>
+        Show(ProgressLines.Render(service, progress, verdict, style));
+
+    public void Show(IReadOnlyList<ObservedService> stack) => Show(StackLines.Render(stack, style));
+
+    public void Show(IReadOnlyList<string> lines)
+    {
+        lines = [.. lines.Select(WithHints)];
+        if (redraw)
+            Redraw(lines);
+        else
+            foreach (var line in lines.Except(_last, StringComparer.Ordinal))
+                output.WriteLine(line);
+        _last = lines;
+        output.Flush();
+    }
+
+    /// <summary>Prints a line that the next redraw does not overwrite.</summary>
+    public void Note(string line)
+    {
+        Show(Array.Empty<string>());
+        output.WriteLine(line);
+    }
+
+    /// <summary>A line that the flags make longer is cut again, because a wrapped line cannot be redrawn.</summary>
+    private string WithHints(string line)
+    {
+        var complete = (output as HintWriter)?.Hints.Apply(line) ?? line;
+        return complete == line ? line : ProgressLines.Cut(complete, style);
+    }
+
+    /// <summary>One write, so that nothing flickers.</summary>
+    private void Redraw(IReadOnlyList<string> lines)
+    {
+        if (lines.SequenceEqual(_last, StringComparer.Ordinal))
+            return;
+        var text = new StringBuilder();
+        if (_last.Count > 0)
+            text.Append("\e[").Append(_last.Count).Append('A');
+        foreach (var line in lines)
+            text.Append("\e[2K").Append(line).Append('\n');
+        if (lines.Count < _last.Count)
+            text.Append("\e[0J");
+        output.Write(text.ToString());
+    }
+}

@@ -1,0 +1,100 @@
+using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>Asks the daemon how a service is.</summary>
+internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
+{
+    private const int PollsBetweenNodeLists = 5;
+
+    /// <summary>All but the history, which may be long.</summary>
+    private static readonly KeyValuePair<string, string>[] StillThere =
+        [new("desired-state", "ready"), new("desired-state", "running"), new("desired-state", "remove")];
+
+    private IReadOnlyList<NodeDto> _nodes = [];
+    private int _polls;
+
+    public async Task<Observation> ReadAsync(string id, CancellationToken ct)
+    {
+        var service = await run.Api.GetServiceAsync(id, ct);
+        var tasks = await ReadTasksAsync(new("service", service.Id), ct);
+        return Observe(service, tasks.Current, tasks.Former);
+    }
+
+    /// <param name="label">a filter of labels that all of them have</param>
+    public async Task<IReadOnlyList<Observation>> ReadAllAsync(
+        KeyValuePair<string, string> label, CancellationToken ct)
+    {
+        var services = await run.Api.ListServicesAsync(FilterSyntax.ToJson([label]), withStatus: false, ct);
+        var tasks = await ReadTasksAsync(label, ct);
+        var current = tasks.Current.ToLookup(task => task.ServiceId);
+        var former = tasks.Former.ToLookup(task => task.ServiceId);
+        return [.. services.Select(service => Observe(service, [.. current[service.Id]], former[service.Id]))];
+    }
+
+    private async Task<ReadTasks> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
+    {
+        // First those that are replaced: in the other order one could be gone, and its successor not be seen yet.
+        var former = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. StillThere], ct);
+        var current = await run.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
+        ShowWarnings(current);
+        if (_polls % PollsBetweenNodeLists == 0)
+            _nodes = await run.Api.ListNodesAsync(null, ct);
+        _polls++;
+        return new ReadTasks(current, [.. former.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
+    }
+
+    /// <summary>A node may know more about an image than the managers did when the spec was stored.</summary>
+    private void ShowWarnings(IEnumerable<TaskDto> tasks)
+    {
+        var warnings = tasks.SelectMany(task => task.Status.Warnings ?? []).Except(run.ShownWarnings).ToList();
+        if (warnings.Count == 0)
+            return;
+        printer?.Show(Array.Empty<string>()); // the next redraw would overwrite the warnings
+        ServiceUpdateCalls.Warn(run, warnings);
+    }
+
+    private Observation Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> former) =>
+        Combine(service, tasks, _nodes) with { Former = [.. former.Select(Observe)] };
+
+    internal static Observation Combine(ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)
+    {
+        var mode = service.Spec.Mode;
+        var (kind, wanted) = mode switch
+        {
+            { Global: not null } => (ServiceKind.Global, 0UL),
+            { GlobalJob: not null } => (ServiceKind.GlobalJob, 0UL),
+            { ReplicatedJob: { } job } => (ServiceKind.ReplicatedJob, job.TotalCompletions ?? job.MaxConcurrent ?? 1),
+            _ => (ServiceKind.Replicated, mode?.Replicated?.Replicas ?? 1),
+        };
+        var iteration = service.JobStatus?.JobIteration.Index;
+        var firstDue = iteration == 0 ? service.JobStatus?.NextExecution : null;
+        var last = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
+        return new Observation(service.Spec.Name ?? service.Id, kind, (int)Math.Min(wanted, int.MaxValue))
+        {
+            UpdateState = service.UpdateStatus?.State ?? "",
+            UpdateMessage = service.UpdateStatus?.Message ?? "",
+            IsCanary = service.UpdateStatus?.Canary > 0,
+            FirstDue = firstDue,
+            Outcome = last?.Outcome ?? "",
+            OutcomeMessage = last?.Message ?? "",
+            Tasks = tasks.Where(task => iteration is null || (task.JobIteration?.Index ?? 0) == iteration)
+                .Select(Observe).ToList(),
+            Nodes = nodes.Where(node => node.Status.State != "down")
+                .ToDictionary(node => node.Id, node => node.Description.Hostname ?? node.Id, StringComparer.Ordinal),
+        };
+    }
+
+    private static ObservedTask Observe(TaskDto task) =>
+        new(task.Slot, task.NodeId ?? "", task.Status.State ?? "new", task.DesiredState ?? "running")
+        {
+            Reason = task.Status.Err ?? "",
+            CreatedAt = task.CreatedAt,
+        };
+
+    /// <param name="Former">of earlier specifications</param>
+    private readonly record struct ReadTasks(IReadOnlyList<TaskDto> Current, IReadOnlyList<TaskDto> Former);
+}

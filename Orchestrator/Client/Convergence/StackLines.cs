@@ -1,0 +1,46 @@
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>A service of a stack at one moment, and what that means.</summary>
+internal sealed record ObservedService(Observation Seen, ServiceProgress Progress, Verdict Verdict)
+{
+    public bool IsConverged => Verdict.Kind == VerdictKind.Converged;
+
+    public bool IsOver => Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended;
+}
+
+/// <summary>How far the services of a stack are, as lines of text. Pure.</summary>
+internal static class StackLines
+{
+    private const int MostStuck = 3;
+
+    public static IReadOnlyList<string> Render(IReadOnlyList<ObservedService> stack, LineStyle style)
+    {
+        // Where there is no room for all, those that are through are only counted.
+        var most = style.Bars ? style.MaxSlots : int.MaxValue;
+        var shown = stack.Count > most ? stack.Where(service => !service.IsConverged) : stack;
+        var done = stack.Count(service => service.IsConverged);
+        return
+        [
+            .. shown.SelectMany(service => Of(service, style)).Take(most)
+                .Append($"overall progress: {done} out of {stack.Count} services")
+                .Select(line => ProgressLines.Cut(line, style)),
+        ];
+    }
+
+    private static IEnumerable<string> Of(ObservedService service, LineStyle style)
+    {
+        var (seen, progress, verdict) = service;
+        yield return seen.FirstDue is not null
+            ? $"{seen.Name}: {verdict.Message}"
+            : $"{seen.Name}: {progress.Done} out of {progress.Total} tasks" + (verdict.Kind switch
+            {
+                VerdictKind.Verifying => ", waiting to confirm that tasks are stable",
+                VerdictKind.Converged => seen.IsJob ? " completed" : ", converged",
+                _ when seen.UpdateState == "rollback_started" => $", rolling back: {seen.UpdateMessage}",
+                _ when seen.IsHeld || seen.IsAnalyzed => $", {seen.UpdateMessage}",
+                _ => "",
+            });
+        foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MostStuck))
+            yield return $"{seen.Name} {ProgressLines.Line(slot, 0, style)}";
+    }
+}

@@ -1,0 +1,93 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Credentials;
+
+/// <summary>
+/// The credentials of this user, where docker's client keeps them: its file, or a program that it names.
+/// </summary>
+internal sealed class CredentialStore(CliContext context)
+{
+    /// <summary>The user whose password is a token.</summary>
+    private const string TokenUser = "<token>";
+
+    private readonly DockerConfig _config = DockerConfig.Load(context);
+
+    /// <summary>The file that holds them in plain text; null: a program keeps those of this registry.</summary>
+    public string? FileOf(string registry) => _config.HelperOf(ServerOf(registry)) is null ? _config.Path : null;
+
+    /// <returns>null: there are none</returns>
+    public async Task<RegistryCredentials?> FindAsync(string registry, CancellationToken ct)
+    {
+        var server = ServerOf(registry);
+        if (_config.HelperOf(server) is not { } helper)
+            return _config.Find(server);
+        var answer = await context.RunHelper(helper, "get", server, ct);
+        // A store that has none says so in words of its own, and with the same code as any failure.
+        return answer.ExitCode == 0 ? Read(answer.Output, helper, server) : null;
+    }
+
+    public async Task SaveAsync(string registry, RegistryCredentials credentials, CancellationToken ct)
+    {
+        var server = ServerOf(registry);
+        if (_config.HelperOf(server) is not { } helper)
+        {
+            _config.Put(server, credentials);
+            _config.Save();
+            return;
+        }
+        var isToken = credentials.IdentityToken is { Length: > 0 };
+        var entry = new JsonObject
+        {
+            ["ServerURL"] = server,
+            ["Username"] = isToken ? TokenUser : credentials.User,
+            ["Secret"] = isToken ? credentials.IdentityToken : credentials.Password,
+        };
+        await AskAsync(helper, "store", JsonText.Compact(entry), ct);
+        _config.Put(server, null);
+        _config.Save();
+    }
+
+    /// <returns>whether there were any</returns>
+    public async Task<bool> RemoveAsync(string registry, CancellationToken ct)
+    {
+        var server = ServerOf(registry);
+        var helper = _config.HelperOf(server);
+        var isThere = helper is not null && (await context.RunHelper(helper, "get", server, ct)).ExitCode == 0;
+        if (isThere)
+            await AskAsync(helper!, "erase", server, ct);
+        if (!_config.Remove(server))
+            return isThere;
+        _config.Save();
+        return true;
+    }
+
+    private static string ServerOf(string registry) =>
+        registry == ImageName.DockerHub ? RegistryCredentials.DockerHubServer : registry;
+
+    private async Task AskAsync(string helper, string action, string input, CancellationToken ct)
+    {
+        var answer = await context.RunHelper(helper, action, input, ct);
+        if (answer.ExitCode != 0)
+            throw new CliException(ExitCode.Failed, $"docker-credential-{helper} {action} failed: {answer.Output}");
+    }
+
+    private static RegistryCredentials Read(string json, string helper, string server)
+    {
+        try
+        {
+            var answer = JsonNode.Parse(json)!;
+            var (user, secret) = (answer["Username"]!.GetValue<string>(), answer["Secret"]!.GetValue<string>());
+            return user == TokenUser
+                ? new RegistryCredentials { IdentityToken = secret, Server = server }
+                : new RegistryCredentials { User = user, Password = secret, Server = server };
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException)
+        {
+            // What it said may hold a secret: it is not repeated.
+            throw new CliException(ExitCode.Failed, $"docker-credential-{helper} get returned no Username and Secret");
+        }
+    }
+}

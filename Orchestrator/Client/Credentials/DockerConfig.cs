@@ -1,0 +1,154 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Credentials;
+
+/// <summary>
+/// Docker's file <c>config.json</c>, as far as it is about credentials. What else is in it stays as it is: docker's own
+/// client has it too.
+/// </summary>
+internal sealed class DockerConfig
+{
+    private const string Logins = "auths";
+
+    private readonly CliContext _context;
+    private readonly JsonObject _content;
+
+    private DockerConfig(CliContext context, string path, JsonObject content)
+    {
+        (_context, Path, _content) = (context, path, content);
+    }
+
+    public string Path { get; }
+
+    /// <summary>Empty when there is no such file.</summary>
+    /// <exception cref="CliException">it cannot be read</exception>
+    public static DockerConfig Load(CliContext context)
+    {
+        var path = System.IO.Path.Combine(DirectoryOf(context), "config.json");
+        try
+        {
+            using var reader = new StreamReader(new MemoryStream(context.ReadFile(path)));
+            var text = reader.ReadToEnd();
+            return new DockerConfig(context, path, text.Trim().Length == 0 ? [] : JsonNode.Parse(text)!.AsObject());
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return new DockerConfig(context, path, []);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CliException(ExitCode.Failed, $"cannot read {path}: {e.Message}");
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException)
+        {
+            throw new CliException(
+                ExitCode.Failed, $"{path} is not a JSON object: {e.Message}", null,
+                "Fix the file, or set DOCKER_CONFIG to another directory.");
+        }
+    }
+
+    /// <summary>The program that keeps the credentials of a server; null: this file does.</summary>
+    public string? HelperOf(string server)
+    {
+        var own = (_content["credHelpers"] as JsonObject)?
+            .FirstOrDefault(entry => IsSame(entry.Key, server)).Value;
+        return Text(own) ?? Text(_content["credsStore"]);
+    }
+
+    /// <summary>null: this file has none for it.</summary>
+    public RegistryCredentials? Find(string server)
+    {
+        if (_content[Logins] is not JsonObject logins || logins.FirstOrDefault(entry => IsSame(entry.Key, server)).Value
+            is not JsonObject login)
+            return null;
+        var (user, password) = (Text(login["username"]), Text(login["password"]));
+        if (Text(login["auth"]) is { } pair)
+            (user, password) = TakeApart(pair, server);
+        var found = new RegistryCredentials
+        {
+            User = user, Password = password, IdentityToken = Text(login["identitytoken"]), Server = server,
+            RegistryToken = Text(login["registrytoken"]),
+        };
+        return found.IsEmpty ? null : found;
+    }
+
+    /// <param name="login">null: the server is known, and a helper has its credentials</param>
+    public void Put(string server, RegistryCredentials? login)
+    {
+        Remove(server);
+        if (_content[Logins] is not JsonObject logins)
+            _content[Logins] = logins = [];
+        var entry = new JsonObject();
+        if (login is not null)
+            entry["auth"] = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{login.User}:{login.Password}"));
+        if (login?.IdentityToken is { Length: > 0 } token)
+            entry["identitytoken"] = token;
+        logins[server] = entry;
+    }
+
+    /// <returns>whether it was there</returns>
+    public bool Remove(string server)
+    {
+        if (_content[Logins] is not JsonObject logins)
+            return false;
+        var known = logins.Select(entry => entry.Key).Where(key => IsSame(key, server)).ToArray();
+        foreach (var key in known)
+            logins.Remove(key);
+        return known.Length > 0;
+    }
+
+    /// <summary>With tabs, as docker writes it.</summary>
+    /// <exception cref="CliException">the disk refused: the old file is still there</exception>
+    public void Save()
+    {
+        using var buffer = new MemoryStream();
+        var options = new JsonWriterOptions
+        {
+            Indented = true, IndentCharacter = '\t', IndentSize = 1, NewLine = "\n",
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        };
+        using (var writer = new Utf8JsonWriter(buffer, options))
+            _content.WriteTo(writer);
+        try
+        {
+            _context.WriteSecretFile(Path, buffer.ToArray());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CliException(ExitCode.Failed, $"cannot write {Path}: {e.Message}");
+        }
+    }
+
+    private static string DirectoryOf(CliContext context)
+    {
+        if (context.Variable("DOCKER_CONFIG") is { Length: > 0 } directory)
+            return directory;
+        return context.Variable("HOME") is { Length: > 0 } home
+            ? System.IO.Path.Combine(home, ".docker")
+            : throw new CliException(
+                ExitCode.Failed, "cannot locate the credentials file: neither DOCKER_CONFIG nor HOME is set");
+    }
+
+    /// <summary>People and older clients write a registry with a scheme, or a path behind it.</summary>
+    private static bool IsSame(string key, string server) =>
+        RegistryCredentials.HostOf(key).Equals(RegistryCredentials.HostOf(server), StringComparison.OrdinalIgnoreCase);
+
+    private (string User, string Password) TakeApart(string pair, string server)
+    {
+        var bytes = new byte[pair.Length];
+        if (Convert.TryFromBase64String(pair, bytes, out var length)
+            && Encoding.UTF8.GetString(bytes, 0, length).TrimEnd('\0') is var text
+            && text.IndexOf(':') is var colon and > 0)
+            return (text[..colon], text[(colon + 1)..]);
+        throw new CliException(
+            ExitCode.Failed, $"the credentials of {server} in {Path} cannot be read", null,
+            $"Log in again: swarmnet login {RegistryCredentials.HostOf(server)}");
+    }
+
+    private static string? Text(JsonNode? node) =>
+        node is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0 ? text : null;
+}

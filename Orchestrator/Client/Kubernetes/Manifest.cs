@@ -1,0 +1,56 @@
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Kubernetes;
+
+/// <summary>The bytes of a YAML or JSON file, in any encoding that a Compose file may have.</summary>
+public sealed record ManifestFile(ComposeFile File, byte[] Content);
+
+/// <summary>One Kubernetes object.</summary>
+public sealed class Manifest
+{
+    /// <summary>The field that replaces the data in <see cref="ToStoredText"/>.</summary>
+    internal const string StoredKeys = "storedKeys";
+
+    internal const string HookAnnotation = "helm.sh/hook";
+
+    public required string ApiVersion { get; init; }
+
+    public required string Kind { get; init; }
+
+    public required string Name { get; init; }
+
+    /// <summary>Empty if the object names none.</summary>
+    public required string Namespace { get; init; }
+
+    public ComposePlace Place => Body.Place;
+
+    internal YamlMap Body { get; init; } = null!;
+
+    /// <summary>Warnings about the YAML of the files. Only the first object of a read has them.</summary>
+    internal ImmutableArray<ComposeProblem> Warnings { get; set; } = [];
+
+    /// <summary>
+    /// YAML that reads back as an equivalent object. A Secret or ConfigMap keeps only its keys, and then stands for
+    /// secrets or configs that exist already.
+    /// </summary>
+    public string ToStoredText() =>
+        YamlWriter.Write(Kind is "Secret" or "ConfigMap" ? WithoutValues() : Body, dollarsAreText: false);
+
+    private YamlMap WithoutValues()
+    {
+        if (Body.Find(StoredKeys) is not null)
+            return Body;
+        string[] holders = ["data", "stringData", "binaryData"];
+        var keys = holders.SelectMany(holder => (Body.Find(holder) as YamlMap)?.Entries ?? [])
+            .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Place));
+        // A misspelled field may hold values too.
+        var identity = Body.Entries.Where(entry => entry.Key is "apiVersion" or "kind" or "metadata");
+        var body = new YamlMap([.. identity], Place).With(StoredKeys, new YamlList([.. keys], Place));
+        if (Body.Find("metadata") is not YamlMap metadata || metadata.Find("annotations") is not YamlMap annotations)
+            return body;
+        // Other annotations may repeat the values, as kubectl's copy of the last applied object does.
+        YamlMap kept = new([.. annotations.Entries.Where(entry => entry.Key == HookAnnotation)], Place);
+        return body.With("metadata", metadata.With("annotations", kept));
+    }
+}

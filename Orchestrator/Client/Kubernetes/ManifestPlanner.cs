@@ -1,0 +1,97 @@
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Kubernetes.Translation;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Kubernetes;
+
+/// <summary>Translates Kubernetes objects into API requests. It neither reads nor changes the cluster.</summary>
+public static class ManifestPlanner
+{
+    private const int MaxNamespaceLength = 32;
+    private const int MaxNameLength = 253;
+
+    /// <exception cref="ComposeException">with all errors and warnings</exception>
+    public static ManifestPlan Plan(ManifestInput input)
+    {
+        var problems = new ManifestProblems();
+        var objects = Accept(input, problems);
+        var plans = ImmutableArray.CreateBuilder<NamespacePlan>();
+        // The translation relies on the types that the schema check has verified.
+        if (!problems.HasErrors)
+        {
+            var shared = objects.Where(one => one.Kind == "PersistentVolume").ToArray();
+            var volumes = new PersistentVolumes(shared);
+            foreach (var group in objects.Except(shared).GroupBy(one => one.Namespace)
+                .OrderBy(group => group.Key, StringComparer.Ordinal))
+                plans.Add(NamespaceTranslation.Plan(new ObjectSet(input, group.Key, group), volumes));
+            volumes.ReportUnclaimed();
+        }
+        if (!problems.HasErrors)
+            foreach (var one in objects.Where(one => !problems.WasSkipped(one.Root.Value!)))
+                SchemaCheck.ReportUnread(one.Root, one.Kind, problems);
+        return new ManifestPlan(plans.ToImmutable(), problems.Finish(input.Manifests.SelectMany(one => one.Warnings)));
+    }
+
+    private static List<KubernetesObject> Accept(ManifestInput input, ManifestProblems problems)
+    {
+        var objects = new OrderedDictionary<(string Namespace, string Kind, string Name), KubernetesObject>();
+        foreach (var manifest in input.Manifests)
+        {
+            var space = manifest.Kind == "Namespace" ? manifest.Name
+                : manifest.Namespace.Length > 0 && manifest.Kind != "PersistentVolume" ? manifest.Namespace
+                : input.Namespace;
+            var one = new KubernetesObject(manifest.Kind, manifest.Name, space, Field.Of(manifest, problems));
+            if (IsInactiveHook(one) || !IsAccepted(one, manifest.ApiVersion))
+                continue;
+            var key = (space, one.Kind, one.Name);
+            if (!objects.TryAdd(key, one))
+                one.Root.Error($"is already defined at {objects[key].Root.Place}");
+        }
+        return [.. objects.Values];
+    }
+
+    private static bool IsAccepted(KubernetesObject one, string version)
+    {
+        var root = one.Root;
+        switch (KubernetesSchema.KindsByName.GetValueOrDefault(one.Kind))
+        {
+            case null:
+                root.Error($"the kind is not supported ({Shown.Short(version)}). "
+                    + (Suggestions.DidYouMean(Shown.Short(one.Kind), KubernetesSchema.KindsByName.Keys)
+                        ?? "Remove the object"));
+                return false;
+            case { Support: FieldSupport.Refused } rule:
+                root.Error($"is not supported: {rule.Note}");
+                return false;
+            case { Support: FieldSupport.Warned } rule:
+                root.Skip($"has no effect: {rule.Note}");
+                return false;
+            case var rule when !rule.Versions.Contains(version):
+                root["apiVersion"].Error($"{Shown.Short(version)} is not supported: use {rule.Versions[0]}");
+                return false;
+        }
+        SchemaCheck.Check(root, one.Kind);
+        if (!ObjectNames.IsValid(one.Name, MaxNameLength, "-."))
+            root["metadata"]["name"].Error($"use at most {MaxNameLength} lower-case letters, digits, hyphens and "
+                + "dots, starting and ending with a letter or digit");
+        else if (!ObjectNames.IsValid(one.Namespace, MaxNamespaceLength, "-"))
+            root.Error($"\"{Shown.Short(one.Namespace)}\" is not a valid namespace: use at most {MaxNamespaceLength} "
+                + "lower-case letters, digits and hyphens");
+        return true;
+    }
+
+    /// <summary>Helm prints its tests and clean-up jobs too, and running those would be harmful.</summary>
+    private static bool IsInactiveHook(KubernetesObject one)
+    {
+        var hook = one.Root["metadata"]["annotations"][Manifest.HookAnnotation];
+        if (hook.Text is not { } events)
+            return false;
+        var isActive = events.Contains("install", StringComparison.Ordinal)
+            || events.Contains("upgrade", StringComparison.Ordinal);
+        hook.Warn(isActive
+            ? "the hook is deployed together with the other objects, and not deleted afterwards"
+            : "the object is not deployed: Helm creates it only for a test, a rollback or a removal");
+        return !isActive;
+    }
+}

@@ -1,0 +1,90 @@
+using System.Globalization;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Kubernetes.Schema;
+
+/// <summary>A value of a manifest, which may be absent. Its type was checked by <see cref="SchemaCheck"/>.</summary>
+/// <param name="owner">the kind and name of the object</param>
+/// <param name="place">of the value, or of the nearest parent that exists</param>
+internal sealed class Field(YamlValue? value, ComposePlace place, string owner, string path, ManifestProblems problems)
+{
+    public YamlValue? Value => value;
+
+    public ComposePlace Place => place;
+
+    public bool Exists => value is { IsNull: false };
+
+    /// <summary>Null if it is absent or empty.</summary>
+    public string? Text => value is YamlText { IsNull: false, Text.Length: > 0 } text ? text.Text : null;
+
+    public long? Number => Text is { } text ? ParseNumber(text) : null;
+
+    public bool? Flag => Text is { } text ? ParseFlag(text) : null;
+
+    public bool IsOn => Flag == true;
+
+    public Field[] Items => value is YamlList list
+        ? [.. list.Items.Index().Where(item => !item.Item.IsNull)
+            .Select(item => new Field(item.Item, item.Item.Place, owner, $"{path}[{item.Index}]", problems))]
+        : [];
+
+    public string[] Texts => [.. Items.Select(item => item.Text ?? "")];
+
+    /// <summary>Reading them does not count as translating them.</summary>
+    public IEnumerable<(string Key, Field Field)> Entries =>
+        ((value as YamlMap)?.Entries ?? []).Select(entry => (entry.Key, Child(entry.Key, entry)));
+
+    public ImmutableSortedDictionary<string, string> Map => Entries.ToImmutableSortedDictionary(
+        entry => entry.Key, entry => entry.Field.Text ?? "", StringComparer.Ordinal);
+
+    /// <summary>Reads a field, which then counts as translated.</summary>
+    public Field this[string key]
+    {
+        get
+        {
+            var entry = (value as YamlMap)?.Entries.FirstOrDefault(entry => entry.Key == key);
+            if (entry is not null)
+                problems.MarkRead(entry.Value);
+            return Child(key, entry);
+        }
+    }
+
+    public static Field Of(Manifest manifest, ManifestProblems problems) =>
+        new(manifest.Body, manifest.Place, $"{Shown.Short(manifest.Kind)} {Shown.Short(manifest.Name)}", "", problems);
+
+    /// <summary>YAML 1.1, as Kubernetes reads it: a leading zero means octal.</summary>
+    public static long? ParseNumber(string text) => text switch
+    {
+        ['0', 'x', _, ..] and { Length: < 16 } when text[2..].All(char.IsAsciiHexDigit) => Convert.ToInt64(text, 16),
+        ['0', 'o', _, ..] => ParseOctal(text[2..]),
+        ['0', _, ..] => ParseOctal(text),
+        _ => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null,
+    };
+
+    public static bool? ParseFlag(string text) => text.ToLowerInvariant() switch
+    {
+        "true" or "yes" or "on" => true,
+        "false" or "no" or "off" => false,
+        _ => null,
+    };
+
+    public void Error(string text) => problems.Error(place, Subject, text);
+
+    public void Warn(string text) => problems.Warn(place, Subject, text);
+
+    /// <summary>Warns that the value is not translated, so that its fields need no warnings.</summary>
+    public void Skip(string text)
+    {
+        Warn(text);
+        problems.MarkSkipped(value!);
+    }
+
+    private string Subject => path.Length == 0 ? owner : $"{owner}: {path}";
+
+    private static long? ParseOctal(string text) =>
+        text.Length < 20 && text.All(c => c is >= '0' and <= '7') ? Convert.ToInt64(text, 8) : null;
+
+    private Field Child(string key, YamlEntry? entry) => new(entry?.Value, entry?.KeyPlace ?? place, owner,
+        path.Length == 0 ? Shown.Short(key) : $"{path}.{Shown.Short(key)}", problems);
+}

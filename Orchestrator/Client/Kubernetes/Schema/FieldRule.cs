@@ -1,0 +1,58 @@
+namespace Orchestrator.Client.Kubernetes.Schema;
+
+internal enum FieldSupport
+{
+    Translated,
+
+    /// <summary>It only describes the object, or Kubernetes itself writes it.</summary>
+    Informational,
+
+    Warned,
+    Refused,
+}
+
+/// <summary>What happens to one field of a Kubernetes type.</summary>
+/// <param name="Name">several names that share the rule are separated by commas</param>
+/// <param name="Note">for the manual, and the text of the warning or error</param>
+internal sealed record FieldRule(string Name, FieldSupport Support, string Note)
+{
+    /// <summary>
+    /// Of a translated field: <c>text</c>, <c>int</c>, <c>bool</c>, <c>map</c>, the words <c>A|B</c>, the name of a
+    /// type, or a list <c>[T]</c>.
+    /// </summary>
+    public string Type { get; init; } = "";
+
+    public bool IsRequired { get; init; }
+
+    /// <summary>The value that is neither warned about nor refused; by default <c>false</c>.</summary>
+    public string Default { get; init; } = "false";
+
+    /// <param name="type">ends in <c>!</c> if the field is required</param>
+    public static FieldRule Use(string name, string type, string note = "") =>
+        new(name, FieldSupport.Translated, note) { Type = type.TrimEnd('!'), IsRequired = type.EndsWith('!') };
+
+    public static FieldRule Info(string name, string note = "") => new(name, FieldSupport.Informational, note);
+
+    public static FieldRule Warn(string name, string note, string unless = "false") =>
+        new(name, FieldSupport.Warned, note) { Default = unless };
+
+    public static FieldRule Refuse(string name, string note, string unless = "false") =>
+        new(name, FieldSupport.Refused, note) { Default = unless };
+}
+
+/// <summary>The fields of a Kubernetes type.</summary>
+internal sealed class TypeRules(string name, params FieldRule[] rules)
+{
+    public string Name => name;
+
+    public IReadOnlyList<FieldRule> Rules => rules;
+
+    public IReadOnlyDictionary<string, FieldRule> ByField { get; } = rules
+        .SelectMany(rule => rule.Name.Split(", ").Select(field => KeyValuePair.Create(field, rule)))
+        .ToDictionary(StringComparer.Ordinal);
+}
+
+/// <summary>What happens to the objects of a kind.</summary>
+/// <param name="Name">several kinds that share the rule are separated by commas</param>
+/// <param name="Versions">of a translated kind, the current one first</param>
+internal sealed record KindRule(string Name, FieldSupport Support, string Note, params string[] Versions);

@@ -1,0 +1,85 @@
+using System.Globalization;
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>The security context of a container, which overrides that of its pod.</summary>
+internal static class ContainerSecurity
+{
+    public static void Apply(Field own, Field pod, ContainerSpecDto spec, OptionSet options)
+    {
+        var (user, group) = (Inherited("runAsUser").Number, Inherited("runAsGroup").Number);
+        if ((user ?? group) is not null)
+            spec.User = group is null ? $"{user}" : user is null ? $"-:{group}" : $"{user}:{group}";
+        options.Switch(ContainerOptions.RunAsNonRoot, Inherited("runAsNonRoot"));
+        if (user == 0 && Inherited("runAsNonRoot").IsOn)
+            Inherited("runAsUser").Error("0 contradicts runAsNonRoot");
+        if (pod["supplementalGroups"].Items is [_, ..] groups)
+            spec.Groups = [.. groups.Select(one => one.Number!.Value.ToString(CultureInfo.InvariantCulture))];
+        spec.ReadOnly = own["readOnlyRootFilesystem"].IsOn;
+        spec.CapabilityAdd = Capabilities(own["capabilities"]["add"]);
+        spec.CapabilityDrop = Capabilities(own["capabilities"]["drop"]);
+        options.Switch(ServiceOptions.Privileged, own["privileged"]);
+        if (own["privileged"].IsOn)
+            own["privileged"].Warn("tasks run only on nodes whose daemon has --allow-host-access privileged");
+        var privileges = new PrivilegesDto
+        {
+            NoNewPrivileges = own["allowPrivilegeEscalation"].Flag == false,
+            Seccomp = Seccomp(Inherited("seccompProfile")),
+            AppArmor = AppArmor(Inherited("appArmorProfile"), options),
+            SeLinuxContext = SeLinux(Inherited("seLinuxOptions")),
+        };
+        // As in Kubernetes, a privileged container is not confined by any profile.
+        if (own["privileged"].IsOn)
+        {
+            (privileges.Seccomp, privileges.AppArmor, privileges.SeLinuxContext) = (null, null, null);
+            options.Labels.Remove(ServiceOptions.AppArmorProfile.Label);
+        }
+        if (privileges is not { NoNewPrivileges: false, Seccomp: null, AppArmor: null, SeLinuxContext: null })
+            spec.Privileges = privileges;
+
+        Field Inherited(string key)
+        {
+            var shared = pod[key];
+            // Kubernetes ignores an overridden value too, so it needs no warning.
+            foreach (var (name, _) in shared.Entries)
+                _ = shared[name];
+            return own[key].Exists ? own[key] : shared;
+        }
+    }
+
+    private static string[]? Capabilities(Field names) => names.Texts is [_, ..] texts
+        ? [.. texts.Select(text => text.ToUpperInvariant())
+            .Select(name => name == "ALL" || name.StartsWith("CAP_", StringComparison.Ordinal) ? name : $"CAP_{name}")]
+        : null;
+
+    private static SeccompDto? Seccomp(Field profile)
+    {
+        if (profile["type"].Text == "Localhost")
+            profile["type"].Error("Localhost is not supported: use RuntimeDefault");
+        return profile["type"].Text is { } type
+            ? new SeccompDto { Mode = type == "Unconfined" ? SeccompDto.Unconfined : SeccompDto.Default }
+            : null;
+    }
+
+    private static AppArmorDto? AppArmor(Field profile, OptionSet options)
+    {
+        if (profile["type"].Text == "Localhost")
+            options.Set(ServiceOptions.AppArmorProfile, profile["localhostProfile"].Text ?? "", profile);
+        return profile["type"].Text switch
+        {
+            "RuntimeDefault" => new AppArmorDto { Mode = AppArmorDto.Default },
+            "Unconfined" => new AppArmorDto { Mode = AppArmorDto.Disabled },
+            _ => null,
+        };
+    }
+
+    private static SeLinuxContextDto? SeLinux(Field label) => label.Entries.Any(entry => entry.Field.Text is not null)
+        ? new SeLinuxContextDto
+        {
+            User = label["user"].Text ?? "", Role = label["role"].Text ?? "", Type = label["type"].Text ?? "",
+            Level = label["level"].Text ?? "",
+        }
+        : null;
+}

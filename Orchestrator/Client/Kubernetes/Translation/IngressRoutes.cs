@@ -1,0 +1,176 @@
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>Turns the Ingresses of a namespace into domains of their backends.</summary>
+internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services, KeyFiles files)
+{
+    private const string AnyHost = DomainName.Any;
+
+    private readonly OrderedDictionary<string, Route> _routes = new(StringComparer.Ordinal);
+
+    public static void Apply(ObjectSet set, ServiceTranslation[] services, KeyFiles files)
+    {
+        var routes = new IngressRoutes(set, services, files);
+        foreach (var ingress in set.All("Ingress"))
+            routes.Add(ingress);
+        var secure = SecureBackends([.. routes._routes.Values]);
+        foreach (var group in routes._routes.Values.GroupBy(route => route.Backend))
+            Configure(group.Key, [.. group], secure.Contains(group.Key));
+    }
+
+    /// <summary>TLS is an option of a service, and all services of a host must agree on it.</summary>
+    private static HashSet<Workload> SecureBackends(Route[] routes)
+    {
+        var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
+        var (secure, hosts) = (new HashSet<Workload>(), new HashSet<string> { AnyHost });
+        var waiting = new Stack<Route>(routes.Where(route => route.HasTls));
+        while (waiting.TryPop(out var route))
+            if (secure.Add(route.Backend))
+                foreach (var host in byBackend[route.Backend].Select(own => own.Host).Where(hosts.Add))
+                    byHost[host].ToList().ForEach(waiting.Push);
+        return secure;
+    }
+
+    private static void Configure(Workload workload, Route[] routes, bool isSecure)
+    {
+        var (options, first) = (workload.Options, routes[0]);
+        var domains = routes.Select(one => $"{one.Name}={one.Port}");
+        options.Set(GatewayOptions.Domains, string.Join(',', domains), first.Field);
+        if (Array.Find(routes, one => !one.Options.Labels.SequenceEqual(first.Options.Labels)) is { } other)
+            other.Field.Error($"the annotations differ from those of the route at {first.Field.Place}, but all routes "
+                + $"to {workload.Source.Kind} {workload.Source.Name} share their options");
+        if (!isSecure)
+            options.Set(GatewayOptions.Tls, "off", first.Field);
+        else if (routes.Any(one => !one.HasTls && one.Host != AnyHost))
+            first.Field.Warn($"all hosts of {workload.Source.Name} are served over HTTPS: TLS is set per service");
+        if (routes.SelectMany(one => one.Certificate).Distinct().ToArray() is [_, ..] secrets)
+            options.Set(GatewayOptions.Certificates, string.Join(',', secrets), first.Field);
+        var prefixed = routes.Where(one => one.Name.Contains('/')).ToArray();
+        if (prefixed.Any(one => one.StripsPrefix))
+        {
+            options.Set(GatewayOptions.StripPrefix, "true", first.Field);
+            Array.Find(prefixed, one => !one.StripsPrefix)?.Field.Error(
+                $"another route to {workload.Source.Name} removes its prefix, which then applies to all of them");
+        }
+        foreach (var (label, value) in first.Options.Labels)
+            options.Labels[label] = value;
+    }
+
+    /// <returns>the prefix, without a final slash, and whether it is removed from requests</returns>
+    private static (string Prefix, bool IsStripped) ReadPath(Field rule, Field rewrite)
+    {
+        var path = rule["path"].Text ?? "/";
+        if (rule["pathType"].Text == "Exact")
+            rule["pathType"].Warn("Exact is served as a prefix, so the paths below it are routed too");
+        (string Suffix, string Target)[] forms = [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")];
+        foreach (var (suffix, target) in forms)
+            if (path.EndsWith(suffix, StringComparison.Ordinal) && rewrite.Text == target)
+                return (path[..^suffix.Length].TrimEnd('/'), true);
+        var prefix = (path.EndsWith("/*", StringComparison.Ordinal) ? path[..^1] : path).TrimEnd('/');
+        if (rewrite.Text is not (null or "/"))
+            rewrite.Error("is not supported: only the removal of a prefix is, with the path /PREFIX(/|$)(.*) and /$2");
+        else if (rewrite.Text is not null && prefix.Length > 0)
+            rewrite.Warn("only the prefix of the route is removed, and the rest of the path is kept");
+        return (prefix, rewrite.Text is not null);
+    }
+
+    private void Add(KubernetesObject ingress)
+    {
+        var spec = ingress.Spec;
+        var options = IngressAnnotations.Translate(ingress.Annotations, spec["ingressClassName"]);
+        var tls = spec["tls"].Items.Select(item => (Hosts: item["hosts"].Texts, Secrets: Certificate(item))).ToArray();
+        // The domain * has no certificate, so the hosts that should have one get routes of their own.
+        string[] ruled = [.. spec["rules"].Items.Select(rule => rule["host"].Text).OfType<string>()];
+        string[] others = [.. tls.SelectMany(item => item.Hosts).Except(ruled), AnyHost];
+        if (tls.Length > 0 && ruled.Length == 0 && others.Length == 1)
+            spec["tls"].Error("a certificate needs a host name: add hosts");
+        foreach (var rule in spec["rules"].Items)
+        {
+            foreach (var path in rule["http"]["paths"].Items)
+            {
+                var (prefix, isStripped) = ReadPath(path, ingress.Annotations[IngressAnnotations.RewriteTarget]);
+                foreach (var host in rule["host"].Text is { } named ? [named] : others)
+                    AddRoute(host, prefix, isStripped, path, path["backend"]);
+            }
+        }
+        if (spec["defaultBackend"] is { Exists: true } fallback)
+            foreach (var host in ruled.Concat(others))
+                if (!_routes.ContainsKey(host))
+                    AddRoute(host, "", false, fallback, fallback);
+
+        void AddRoute(string host, string prefix, bool isStripped, Field field, Field backend)
+        {
+            if (prefix is [not '/', ..] || (host + prefix).AsSpan().ContainsAny(",=\n")
+                || GatewayOptions.Domains.Validate(host + prefix) is not null)
+                field.Error($"\"{Shown.Short(host + prefix)}\" is not a host with a plain path prefix: regular "
+                    + "expressions are not supported");
+            else if (Resolve(backend["service"]) is var (workload, port))
+            {
+                var secure = tls.Where(item => host != AnyHost && Covers(item.Hosts, host)).ToArray();
+                var route = new Route(host + prefix, workload, port, field, options)
+                {
+                    StripsPrefix = isStripped,
+                    HasTls = secure.Length > 0,
+                    Certificate = [.. secure.SelectMany(item => item.Secrets)],
+                };
+                if (_routes.GetValueOrDefault(route.Name) is not { } earlier)
+                    _routes[route.Name] = route;
+                else if ((earlier.Backend, earlier.Port, earlier.StripsPrefix) != (workload, port, isStripped)
+                    || !earlier.Options.Labels.SequenceEqual(options.Labels))
+                    field.Error($"the route {route.Name} is already defined differently at {earlier.Field.Place}");
+                else if (route.HasTls)
+                    _routes[route.Name] = route;
+            }
+        }
+    }
+
+    private static bool Covers(string[] hosts, string host) =>
+        hosts.Length == 0 || hosts.Contains(host) || hosts.Contains($"*.{host[(host.IndexOf('.') + 1)..]}");
+
+    private string[] Certificate(Field tls)
+    {
+        if (tls["secretName"].Text is not { } name)
+            return [];
+        if (files.Keys(KeyFiles.Secret, name) is not { } keys)
+            tls["secretName"].Warn("the Secret is not defined, so the gateway obtains a certificate itself");
+        else if (keys.TryGetValue("tls.crt", out var chain) && keys.TryGetValue("tls.key", out var key))
+            return [chain.Name, key.Name];
+        else
+            tls["secretName"].Error($"Secret {name} needs the keys tls.crt and tls.key");
+        return [];
+    }
+
+    private (Workload Workload, uint Port)? Resolve(Field backend)
+    {
+        var name = backend["name"];
+        var (portName, number) = (backend["port"]["name"].Text, backend["port"]["number"].Number);
+        var service = Array.Find(services, one => one.Source.Name == name.Text);
+        var port = service?.Ports.FirstOrDefault(one => portName is null ? one.Port == number : one.Name == portName);
+        if (service is null)
+            set.Unresolved(name, $"there is no Service {Shown.Short(name.Text!)}");
+        else if (port is null)
+            backend["port"].Error($"Service {name.Text} has no port {Shown.Short(portName ?? $"{number}")}");
+        else if (service.Backends.Length > 1)
+            name.Error($"a route leads to one workload, but Service {name.Text} selects {service.Backends.Length}");
+        else if (service.Backends is [var workload] && port.Target is { } target)
+            return (workload, target);
+        else
+            set.Unresolved(name, $"this port of Service {name.Text} leads to no workload");
+        return null;
+    }
+
+    private sealed record Route(string Name, Workload Backend, uint Port, Field Field, OptionSet Options)
+    {
+        public string Host => Name.Split('/')[0];
+
+        public bool StripsPrefix { get; init; }
+
+        public bool HasTls { get; init; }
+
+        /// <summary>The secrets with the chain and the key.</summary>
+        public string[] Certificate { get; init; } = [];
+    }
+}

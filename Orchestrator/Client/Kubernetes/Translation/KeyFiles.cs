@@ -1,0 +1,139 @@
+using System.Text;
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>The secret or config that holds one key of a Secret or ConfigMap.</summary>
+internal sealed record KeyFile(string Kind, string Name);
+
+/// <summary>The Secrets and ConfigMaps of a namespace, as one secret or config per key.</summary>
+internal sealed class KeyFiles
+{
+    public const string Secret = "Secret";
+    public const string ConfigMap = "ConfigMap";
+
+    private const int MaxKeyLength = 253;
+
+    private readonly ObjectSet _set;
+    private readonly Dictionary<(string Kind, string Name), SortedDictionary<string, KeyFile>> _objects = [];
+    private readonly Dictionary<KeyFile, PlannedFile> _planned = [];
+
+    public KeyFiles(ObjectSet set)
+    {
+        _set = set;
+        foreach (var one in set.All(Secret).Concat(set.All(ConfigMap)))
+            Add(one);
+    }
+
+    public ImmutableArray<PlannedFile> Planned(string kind) =>
+    [
+        .. _planned.Where(pair => pair.Key.Kind == kind).Select(pair => pair.Value)
+            .OrderBy(file => file.Name, StringComparer.Ordinal),
+    ];
+
+    /// <returns>null if the object is not defined</returns>
+    public IReadOnlyDictionary<string, KeyFile>? Keys(string kind, string name) =>
+        _objects.GetValueOrDefault((kind, name));
+
+    /// <summary>Every key of an object, which must be defined for its keys to be known.</summary>
+    public IEnumerable<KeyValuePair<string, KeyFile>> All(string kind, Field name, bool isOptional)
+    {
+        if (Keys(kind, name.Text!) is { } keys)
+            return keys;
+        if (!isOptional)
+            name.Error($"{kind} {Shown.Short(name.Text!)} is not defined in namespace {_set.Namespace}: "
+                + (_set.IsIncremental ? "apply it first" : "add it to the files"));
+        else
+            WarnOptional(kind, name);
+        return [];
+    }
+
+    /// <summary>One key. If its object is not defined, the secret or config must exist in the cluster.</summary>
+    public KeyFile? Find(string kind, Field name, Field key, bool isOptional)
+    {
+        if (Keys(kind, name.Text!) is { } keys)
+        {
+            if (!keys.TryGetValue(key.Text!, out var found) && !isOptional)
+                key.Error($"{kind} {name.Text} has no key {Shown.Short(key.Text!)}. "
+                    + Suggestions.DidYouMean(Shown.Short(key.Text!), keys.Keys));
+            return found;
+        }
+        if (isOptional)
+        {
+            WarnOptional(kind, name);
+            return null;
+        }
+        var file = new KeyFile(kind, ObjectNames.OfFile(name.Text!, key.Text!));
+        var command = kind == Secret ? "secret" : "config";
+        if (_planned.TryAdd(file, new PlannedFile(file.Name, null, name.Place)))
+            name.Warn($"{kind} {Shown.Short(name.Text!)} is not defined, so its key must exist in the cluster: "
+                + $"swarmnet {command} create --namespace {_set.Namespace} {file.Name} FILE");
+        return file;
+    }
+
+    /// <summary>A config for a file of the downward API.</summary>
+    public KeyFile AddTemplate(Workload workload, string key, string template, Field source)
+    {
+        var owner = $"{workload.ServiceName}.pod";
+        var file = new KeyFile(ConfigMap, ObjectNames.OfFile(owner, key));
+        var request = Request(file, workload.Source, Encoding.UTF8.GetBytes(template));
+        request.Templating = new DriverDto { Name = "golang" };
+        _planned[file] = new PlannedFile(file.Name, request, source.Place);
+        return file;
+    }
+
+    private static void WarnOptional(string kind, Field name) =>
+        name.Warn($"the optional {kind} {Shown.Short(name.Text!)} is not defined, so it is left out");
+
+    private static byte[] Decode(Field value)
+    {
+        try
+        {
+            return Convert.FromBase64String(value.Text ?? "");
+        }
+        catch (FormatException)
+        {
+            value.Error("is not valid base64: encode it, or move it to stringData in a Secret");
+            return [];
+        }
+    }
+
+    private void Add(KubernetesObject one)
+    {
+        var (root, isSecret) = (one.Root, one.Kind == Secret);
+        var values = new Dictionary<string, (Field Field, byte[]? Data)>(StringComparer.Ordinal);
+        foreach (var key in root[Manifest.StoredKeys].Items)
+            values[key.Text ?? ""] = (key, null);
+        foreach (var (key, value) in root[isSecret ? "data" : "binaryData"].Entries)
+            values[key] = (value, Decode(value));
+        foreach (var (key, value) in root[isSecret ? "stringData" : "data"].Entries)
+            values[key] = (value, Encoding.UTF8.GetBytes(value.Text ?? ""));
+
+        var spellings = values.Keys.CountBy(key => key, StringComparer.OrdinalIgnoreCase)
+            .ToDictionary(StringComparer.OrdinalIgnoreCase);
+        var keys = _objects[(one.Kind, one.Name)] = new(StringComparer.Ordinal);
+        var limit = isSecret ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
+        foreach (var (key, (field, data)) in values)
+        {
+            if (key is "" or "." or ".." or { Length: > MaxKeyLength }
+                || !key.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
+                field.Error("a key may have only letters, digits, hyphens, underscores and dots");
+            if (data?.Length >= limit)
+                field.Error($"the value has {data.Length} bytes: it must be smaller than {limit} bytes");
+            var name = ObjectNames.OfFile(_set.Prefixed(one.Name), key, spellings[key] > 1);
+            var file = keys[key] = new KeyFile(one.Kind, name);
+            _planned[file] = new PlannedFile(name, data is null ? null : Request(file, one, data), field.Place);
+        }
+    }
+
+    private TaskFileSpecDto Request(KeyFile file, KubernetesObject owner, byte[] data) => new()
+    {
+        Name = file.Name,
+        Labels = data.Length > 0 ? _set.LabelsOf(owner)
+            : _set.LabelsOf(owner).SetItem(FileLabels.AllowEmpty, "true"),
+        Data = data,
+    };
+}

@@ -1,0 +1,78 @@
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>Plans the objects of one namespace.</summary>
+internal static class NamespaceTranslation
+{
+    private static readonly string[] WorkloadKinds =
+        ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "ReplicationController", "Pod", "CronJob", "Job"];
+
+    public static NamespacePlan Plan(ObjectSet set, PersistentVolumes volumes)
+    {
+        var files = new KeyFiles(set);
+        var claims = new VolumeClaims(set, volumes);
+        AddWorkloads(set);
+        foreach (var workload in set.Workloads)
+        {
+            PodTranslation.Apply(workload, set, files, claims);
+            PodPlacement.Apply(workload, set);
+            WorkloadModes.Apply(workload, set);
+        }
+        claims.ReportUnused();
+        var services = set.All("Service").Select(service => new ServiceTranslation(service, set)).ToArray();
+        IngressRoutes.Apply(set, services, files);
+        NodePorts.Publish(set, services);
+        AllowLists.Apply(set);
+        DisruptionBudgets.Apply(set);
+        PodAutoscalers.Apply(set);
+
+        var users = set.Workloads.Where(workload => !workload.UsesHostNetwork).Select(workload => workload.Source)
+            .Concat(set.All("Service"));
+        var network = new NetworkCreateDto { Name = ObjectSet.Network, Driver = "overlay" };
+        var stack = new StackPlan
+        {
+            Name = set.Stack,
+            Services = [.. set.Workloads.Select(workload => workload.ToService(set))],
+            ServiceNames = [.. services.Select(service => service.Name)],
+            Networks = users.FirstOrDefault() is { } user
+                ? [new PlannedNetwork(ObjectSet.Network, network, user.Root.Place) { IsCommon = true }]
+                : [],
+            Secrets = files.Planned(KeyFiles.Secret),
+            Configs = files.Planned(KeyFiles.ConfigMap),
+            Warnings = [],
+        };
+        var definition = set.Find("Namespace", set.Namespace);
+        const string Enforce = "pod-security.kubernetes.io/enforce";
+        if (definition?.Labels.GetValueOrDefault(Enforce) is not (null or "privileged"))
+            definition.Root["metadata"]["labels"][Enforce].Error("is not supported: the roles of users limit host "
+                + "access instead. Remove the label");
+        return new NamespacePlan(set.Namespace, stack)
+        {
+            IsDefined = definition is not null, Quota = ResourceQuotas.Of(set),
+        };
+    }
+
+    private static void AddWorkloads(ObjectSet set)
+    {
+        var owners = new Dictionary<string, KubernetesObject>(StringComparer.Ordinal);
+        foreach (var source in WorkloadKinds.SelectMany(set.All))
+        {
+            // An export of a live cluster also has the ReplicaSets, Pods and Jobs that its workloads created.
+            if (source.Root["metadata"]["ownerReferences"].Items
+                .Any(owner => WorkloadKinds.Contains(owner["kind"].Text)))
+            {
+                source.Root.Skip("is not deployed, because its owner creates it");
+                continue;
+            }
+            var name = ObjectNames.OfService(set.Prefixed(source.Name));
+            // An object that was applied earlier must keep its service, so there the name cannot yield.
+            if (owners.ContainsKey(name) && !set.IsIncremental)
+                name = ObjectNames.OfService(set.Prefixed($"{source.Name}-{source.Kind.ToLowerInvariant()}"));
+            if (owners.TryAdd(name, source))
+                set.Workloads.Add(new Workload(source, name));
+            else
+                source.Root.Error($"{owners[name].Kind} {owners[name].Name} needs the same service name: rename one");
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>Publishes the ports of NodePort and LoadBalancer Services in the routing mesh.</summary>
+internal sealed class NodePorts
+{
+    private readonly Dictionary<(string Protocol, uint Port), string> _owners = [];
+
+    public static void Publish(ObjectSet set, ServiceTranslation[] services)
+    {
+        var ports = new NodePorts();
+        if (set.Workloads.Exists(workload => workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)))
+            foreach (var port in (uint[])[GatewayRules.HttpPort, GatewayRules.HttpsPort])
+                ports._owners[("tcp", port)] = "the gateway";
+        foreach (var workload in set.Workloads)
+            foreach (var port in workload.Ports)
+                ports._owners[(port.Protocol!, port.PublishedPort)] = $"the hostPort of {workload.Source.Name}";
+        foreach (var service in services)
+            if (service.Source.Spec["type"].Text is "NodePort" or "LoadBalancer")
+                ports.Add(service);
+    }
+
+    private static void CheckAnnotations(Field annotations)
+    {
+        foreach (var (key, annotation) in annotations.Entries)
+            if (key.Contains("source-ranges", StringComparison.Ordinal)
+                || (key.Contains("internal", StringComparison.Ordinal) && annotation.Flag != false)
+                || string.Equals(annotation.Text, "internal", StringComparison.OrdinalIgnoreCase))
+                annotation.Error("is not supported: a published port accepts every client on all addresses of the "
+                    + "nodes. Use the type ClusterIP, or remove the annotation and use the host firewall");
+            else if (key.Contains("load-balancer", StringComparison.Ordinal)
+                || key.Contains("loadbalancer", StringComparison.OrdinalIgnoreCase))
+                annotation.Warn("has no effect: there is no external load balancer");
+    }
+
+    private void Add(ServiceTranslation service)
+    {
+        var type = service.Source.Spec["type"];
+        CheckAnnotations(service.Source.Annotations);
+        if (service.Backends.Length > 1)
+            type.Error("a published port leads to one workload, but the Service selects "
+                + string.Join(" and ", service.Backends.Select(backend => backend.Source.Name)));
+        foreach (var port in service.Ports)
+        {
+            var nodePort = port.Field["nodePort"];
+            if (service.Backends is not [var backend] || port.Target is null)
+                continue;
+            var isPublished = nodePort.Number > 0 && Take(PortNumbers.Of(nodePort), nodePort.Error, "");
+            if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
+                isPublished |= Take(port.Port, port.Field.Warn, ", so another one is published: see service ls");
+            if (!isPublished && !backend.Ports.Contains(Config(0)))
+                backend.Ports.Add(Config(0));
+            if (service.Name.Spec.BySource)
+                backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
+
+            bool Take(uint number, Action<string> report, string consequence)
+            {
+                if (!_owners.TryAdd((port.Protocol, number), $"Service {service.Source.Name}"))
+                {
+                    report($"{_owners[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
+                    return false;
+                }
+                backend.Ports.Add(Config(number));
+                return true;
+            }
+
+            PortConfigDto Config(uint published) => new()
+            {
+                Protocol = port.Protocol, TargetPort = port.Target.Value, PublishedPort = published,
+                PublishMode = "ingress",
+            };
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>Node selectors as placement constraints.</summary>
+internal static class NodeTerms
+{
+    public const string Hostname = "node.hostname";
+
+    private const string Role = "node.role";
+
+    public static string KeyOf(string label, Field source)
+    {
+        if (!IsPlain(label, "-_./"))
+            source.Error($"\"{Shown.Short(label)}\" is not a valid label name");
+        return label.Replace("beta.kubernetes.io/", "kubernetes.io/", StringComparison.Ordinal) switch
+        {
+            "kubernetes.io/os" => "node.platform.os",
+            "kubernetes.io/arch" => "node.platform.arch",
+            "kubernetes.io/hostname" or "metadata.name" => Hostname,
+            "node-role.kubernetes.io/control-plane" or "node-role.kubernetes.io/master" => Role,
+            _ => $"node.labels.{label}",
+        };
+    }
+
+    public static IEnumerable<string> Required(Field selector)
+    {
+        var terms = selector["nodeSelectorTerms"].Items.Select(RequirementsOf).ToArray();
+        if (terms.Length <= 1)
+            return [.. terms.SelectMany(term => term).Select(one => Constraint(one, selector))];
+        if (terms.All(term => term is [{ Operator: "In" } only] && only.Key == terms[0][0].Key))
+            return [Constraint(terms[0][0] with { Values = [.. terms.SelectMany(term => term[0].Values)] }, selector)];
+        selector["nodeSelectorTerms"].Error("alternative terms are supported only if each lists values of the same "
+            + "label: give the nodes one label, and select it in a single term");
+        return [];
+    }
+
+    public static IEnumerable<string> Preferred(Field term)
+    {
+        foreach (var one in RequirementsOf(term))
+        {
+            var constraint = Constraint(one, term);
+            var (key, sign) = (KeyOf(one.Key, term), one.Operator is "In" or "Exists" ? "==~" : "!=~");
+            if (key == Role)
+                yield return constraint.Replace("=manager", "=~manager", StringComparison.Ordinal);
+            else if (one.Operator is "Gt" or "Lt")
+                term.Warn("has no effect: a preference cannot compare numbers");
+            else
+                yield return key + sign + (one.Values.Length == 0 ? "*" : AnyOf(Values(one, key)));
+        }
+    }
+
+    /// <summary>A pattern for the values. They contain no special character other than the dot.</summary>
+    public static string AnyOf(string[] values) => values is [{ Length: > 0 } only]
+        ? only
+        : $"/^({string.Join('|', values).Replace(".", "[.]", StringComparison.Ordinal)})$/";
+
+    public static string Constraint(LabelRequirement one, Field source)
+    {
+        foreach (var value in one.Values.Where(value => !IsPlain(value, "-_.")))
+            source.Error($"\"{Shown.Short(value)}\" is not a valid label value");
+        var key = KeyOf(one.Key, source);
+        if (key == Role)
+            return one.Operator is "In" or "Exists" ? "node.role==manager" : "node.role!=manager";
+        var values = Values(one, key);
+        return one.Operator switch
+        {
+            "In" when values is [""] => $"{key} exists",
+            "In" => $"{key}=={AnyOf(values)}",
+            "NotIn" => $"{key}!={AnyOf(values)}",
+            "Exists" => $"{key} exists",
+            "DoesNotExist" => $"{key} !exists",
+            "Gt" => $"{key}>{values.FirstOrDefault()}",
+            _ => $"{key}<{values.FirstOrDefault()}",
+        };
+    }
+
+    private static LabelRequirement[] RequirementsOf(Field term) =>
+        [.. term["matchExpressions"].Items.Concat(term["matchFields"].Items).Select(LabelRequirement.Of)];
+
+    /// <summary>Nodes report their architecture as the kernel names it.</summary>
+    private static string[] Values(LabelRequirement one, string key) => key != "node.platform.arch" ? one.Values
+        : [.. one.Values.Select(value => value switch { "amd64" => "x86_64", "arm64" => "aarch64", _ => value })];
+
+    private static bool IsPlain(string text, string signs) =>
+        text.All(c => char.IsAsciiLetterOrDigit(c) || signs.Contains(c));
+}

@@ -1,0 +1,161 @@
+using System.Globalization;
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>The volumes of one pod, as mounts and files of its containers.</summary>
+internal sealed class PodVolumes
+{
+    private const uint DirectoryMode = 0b111_101_101;
+    private const int MaxNameLength = 63;
+
+    private readonly Workload _workload;
+    private readonly OrderedDictionary<string, Source> _sources = new(StringComparer.Ordinal);
+
+    public PodVolumes(Workload workload, ObjectSet set, KeyFiles files, VolumeClaims claims)
+    {
+        _workload = workload;
+        var mounted = workload.Containers.SelectMany(container => container["volumeMounts"].Items)
+            .Select(use => use["name"].Text!).ToHashSet(StringComparer.Ordinal);
+        foreach (var volume in workload.Pod["volumes"].Items)
+        {
+            var name = volume["name"];
+            if (!ObjectNames.IsValid(name.Text!, MaxNameLength, "-"))
+                name.Error($"use at most {MaxNameLength} lower-case letters, digits and hyphens");
+            if (volume.Entries.Count(entry => entry.Field.Exists) > 2)
+                volume.Error("set only one type of volume");
+            // As in Kubernetes, the Secret of a volume that no container mounts need not exist.
+            if (!mounted.Contains(name.Text!))
+            {
+                volume.Skip("has no effect: no container mounts it");
+                continue;
+            }
+            var projected = ProjectedFiles.Of(volume, workload, set, files);
+            var source = new Source(volume, projected is null ? MountOf(volume, claims) : null, projected);
+            if (!_sources.TryAdd(name.Text!, source))
+                name.Error($"another volume is named {Shown.Short(name.Text!)}");
+        }
+        foreach (var template in workload.Spec["volumeClaimTemplates"].Items)
+            if (template["metadata"]["name"].Text is not { } name)
+                template["metadata"].Error("the field name is required");
+            else if (mounted.Contains(name))
+                _sources[name] = new Source(template, claims.OfTemplate(template, workload), null);
+            else
+                template.Skip("has no effect: no container mounts it");
+    }
+
+    /// <returns>null if there are none</returns>
+    public List<MountDto>? Mount(Field container, FileReferences references)
+    {
+        var mounts = new List<MountDto>();
+        var targets = new HashSet<string>(StringComparer.Ordinal);
+        var files = new SortedDictionary<string, ProjectedFile>(StringComparer.Ordinal);
+        // Outer directories come first, because a mount hides the files that an outer one has at its path.
+        foreach (var use in container["volumeMounts"].Items.OrderBy(use => TargetOf(use).Length))
+        {
+            var (name, target, subPath) = (use["name"].Text!, TargetOf(use), RelativePath.Of(use["subPath"]));
+            if (!targets.Add(target))
+                use["mountPath"].Error($"another volume is mounted at {Shown.Short(target)}");
+            foreach (var hidden in files.Keys.Where(path => RelativePath.Below(path, target) is not null).ToArray())
+                files.Remove(hidden);
+            if (!_sources.TryGetValue(name, out var source))
+                use["name"].Error($"the pod has no volume {Shown.Short(name)}");
+            else if (source.Files is not null)
+                mounts.AddRange(Project(source.Files, use, target, subPath, files));
+            else if (source.Mount is not null)
+                mounts.Add(Place(source, use, target, subPath));
+        }
+        foreach (var (path, file) in files)
+            references.Add(file.File, path, file.Mode);
+        return mounts.Count > 0 ? mounts : null;
+    }
+
+    private static string TargetOf(Field use) =>
+        Path.TrimEndingDirectorySeparator(Path.GetFullPath(use["mountPath"].Text!, "/"));
+
+    private static MountDto[] Project(
+        IReadOnlyDictionary<string, ProjectedFile> all, Field use, string target, string subPath,
+        SortedDictionary<string, ProjectedFile> files)
+    {
+        _ = use["readOnly"]; // such files are always read-only
+        if (all.TryGetValue(subPath, out var single))
+        {
+            files[target] = single;
+            return [];
+        }
+        var count = files.Count;
+        foreach (var (path, file) in all)
+            if ((subPath.Length == 0 ? path : RelativePath.Below(path, subPath)) is { } below)
+                files[$"{target}/{below}"] = file;
+        if (subPath.Length > 0 && files.Count == count)
+            use["subPath"].Warn($"the volume has no file {Shown.Short(subPath)}, so an empty directory is mounted");
+        // Hides the image's directory, as the volume does in Kubernetes.
+        var options = new TmpfsOptionsDto { Mode = DirectoryMode, SizeBytes = 1 << 20 };
+        return [new MountDto { Type = "tmpfs", Target = TemplateText.Escape(target), TmpfsOptions = options }];
+    }
+
+    private static MountDto Scratch(string name, Field emptyDir)
+    {
+        var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        var size = Quantity.Of(emptyDir["sizeLimit"]);
+        if (emptyDir["medium"].Text is not null)
+        {
+            options[PodNames.ScratchMedium] = "memory";
+            if (size > 0)
+                options[PodNames.ScratchSize] = size.Value.ToString(CultureInfo.InvariantCulture);
+        }
+        else if (size > 0)
+        {
+            emptyDir["sizeLimit"].Warn("has no effect: the size of a scratch volume on disk is not limited");
+        }
+        var driver = new DriverDto { Name = PodNames.ScratchDriver, Options = options.Count > 0 ? options : null };
+        return new MountDto { Type = "volume", Source = name, VolumeOptions = new() { DriverConfig = driver } };
+    }
+
+    private MountDto? MountOf(Field volume, VolumeClaims claims)
+    {
+        if (volume["persistentVolumeClaim"] is { Exists: true } claim)
+            return claims.OfClaim(claim["claimName"], _workload) is { } mount
+                ? mount with { ReadOnly = claim["readOnly"].IsOn || mount.ReadOnly }
+                : null;
+        _ = volume["ephemeral"];
+        return volume["hostPath"].Exists ? VolumeClaims.Bind(volume["hostPath"], creates: true)
+            : volume["nfs"].Exists ? VolumeClaims.Nfs(volume["nfs"], [])
+            : Scratch(volume["name"].Text!, volume["emptyDir"]);
+    }
+
+    private MountDto Place(Source source, Field use, string target, string subPath)
+    {
+        var mount = source.Mount! with { Target = TemplateText.Escape(target) };
+        mount.ReadOnly |= use["readOnly"].IsOn;
+        var isScratch = mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver;
+        _workload.NeedsStopFirst |= !mount.ReadOnly && !isScratch && !source.Field["nfs"].Exists;
+        var (propagation, recursion) = (use["mountPropagation"], use["recursiveReadOnly"]);
+        if (mount.BindOptions is not { } bind)
+        {
+            if (propagation.Text is not (null or "None"))
+                propagation.Warn("has no effect: only host paths propagate mounts");
+            mount.VolumeOptions = mount.VolumeOptions! with { Subpath = subPath.Length > 0 ? subPath : null };
+            return mount;
+        }
+        return mount with
+        {
+            Source = subPath.Length == 0 ? mount.Source : Path.Join(mount.Source, TemplateText.Escape(subPath)),
+            BindOptions = bind with
+            {
+                Propagation = propagation.Text switch
+                {
+                    "HostToContainer" => "rslave",
+                    "Bidirectional" => "rshared",
+                    _ => null,
+                },
+                ReadOnlyForceRecursive = recursion.Text == "Enabled",
+            },
+        };
+    }
+
+    /// <param name="Files">by relative path; null unless the volume consists of secrets and configs</param>
+    private sealed record Source(Field Field, MountDto? Mount, IReadOnlyDictionary<string, ProjectedFile>? Files);
+}

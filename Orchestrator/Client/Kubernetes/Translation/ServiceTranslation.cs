@@ -1,0 +1,98 @@
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <param name="Target">null if the selected workloads have no port of the target's name</param>
+internal sealed record ServicePort(Field Field, string? Name, string Protocol, uint Port, uint? Target);
+
+/// <summary>A Service: the workloads that it selects, its ports, and its service name.</summary>
+internal sealed class ServiceTranslation
+{
+    private const int MaxNameLength = 63;
+
+    public ServiceTranslation(KubernetesObject source, ObjectSet set)
+    {
+        Source = source;
+        var spec = source.Spec;
+        if (!ObjectNames.IsValid(source.Name, MaxNameLength, "-"))
+            source.Root["metadata"]["name"].Error($"use at most {MaxNameLength} letters, digits and hyphens");
+        var isExternal = spec["type"].Text == "ExternalName";
+        var isHeadless = !isExternal && spec["clusterIP"].Text == "None";
+        if (isExternal && spec["externalName"].Text is null)
+            spec.Error("the field externalName is required");
+        if (!isExternal && !isHeadless && spec["clusterIP"].Text is not null)
+            spec["clusterIP"].Warn("has no effect: the address comes from the network's subnet");
+        if (!isExternal && !isHeadless && spec["ports"].Items.Length == 0)
+            spec.Error("at least one port is required");
+        Backends = isExternal ? [] : Select(spec["selector"], set);
+        Ports = isExternal ? [] : [.. spec["ports"].Items.Select(Map)];
+        Name = new PlannedServiceName(new ServiceNameSpecDto
+        {
+            Name = ObjectNames.OfService(set.Prefixed(source.Name)),
+            DnsName = source.Name,
+            Labels = set.LabelsOf(source),
+            Network = ObjectSet.Network,
+            // Without a port map, every port would lead to the tasks.
+            Services = Ports.Length > 0 && !isHeadless && Ports.All(port => port.Target is null)
+                ? []
+                : [.. Backends.Select(backend => backend.ServiceName)],
+            Ports = [.. Ports.Where(port => port.Target is not null || Backends.Length == 0).Select(port =>
+                new ServiceNamePortDto
+                {
+                    Name = port.Name, Protocol = port.Protocol, Port = port.Port, TargetPort = port.Target ?? port.Port,
+                })],
+            Headless = isHeadless,
+            PublishNotReady = spec["publishNotReadyAddresses"].IsOn
+                || source.Annotations["service.alpha.kubernetes.io/tolerate-unready-endpoints"].IsOn,
+            BySource = spec["sessionAffinity"].Text == "ClientIP" && !isHeadless && !isExternal,
+            ExternalName = isExternal ? spec["externalName"].Text : null,
+        }, source.Root.Place);
+        if (ServiceNameRules.ProblemOf(Name.Spec) is { } problem)
+            spec.Error(problem);
+    }
+
+    public KubernetesObject Source { get; }
+
+    public Workload[] Backends { get; }
+
+    public ServicePort[] Ports { get; }
+
+    public PlannedServiceName Name { get; }
+
+    private static Workload[] Select(Field selector, ObjectSet set)
+    {
+        if (!selector.Entries.Any())
+        {
+            selector.Error("a Service needs a selector or the type ExternalName");
+            return [];
+        }
+        var selected = set.Select(LabelSelector.OfMap(selector));
+        if (selected.Length == 0)
+            set.Unresolved(selector, "selects no workload");
+        if (selected.Any(workload => workload.UsesHostNetwork))
+            selector.Warn("a Service does not lead to pods on the host network: call them at the nodes' addresses");
+        // Jobs often carry the labels of their application, but do not serve its ports.
+        var servers = selected.Where(workload => !workload.IsJob || workload.Containers.Any(HasPorts)).ToArray();
+        return [.. (servers.Length > 0 ? servers : selected).Where(workload => !workload.UsesHostNetwork)];
+
+        static bool HasPorts(Field container) => container["ports"].Items.Length > 0;
+    }
+
+    private ServicePort Map(Field port)
+    {
+        var (number, target) = (PortNumbers.Of(port["port"]), port["targetPort"]);
+        var mapped = new ServicePort(port, port["name"].Text, PortNumbers.Protocol(port), number, number);
+        if (target.Text is null or "0")
+            return mapped;
+        if (target.Number is not null)
+            return mapped with { Target = PortNumbers.Of(target) };
+        var found = Backends.Select(backend => backend.FindPort(target.Text)).Distinct().ToArray();
+        if (found.Length > 1)
+            target.Error($"the selected workloads differ in their port {Shown.Short(target.Text)}: use one number");
+        else if (found is [null])
+            target.Warn($"no selected container has a port named {Shown.Short(target.Text)}, so the port is closed");
+        return mapped with { Target = found is [{ } only] ? PortNumbers.Checked(only, target) : null };
+    }
+}

@@ -1,0 +1,7 @@
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+internal static class TemplateText
+{
+    /// <summary>Protects text in a field in which swarmnet expands templates.</summary>
+    public static string Escape(string text) => text.Replace("{{", "{{\"{{\"}}", StringComparison.Ordinal);
+}

@@ -1,0 +1,195 @@
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>The PersistentVolumes of all namespaces, each of which one claim can take.</summary>
+internal sealed class PersistentVolumes(KubernetesObject[] all)
+{
+    private readonly List<KubernetesObject> _free = [.. all.OrderBy(one => one.Name, StringComparer.Ordinal)];
+    private readonly HashSet<KubernetesObject> _matched = [];
+    private readonly HashSet<KubernetesObject> _mounted = [];
+
+    /// <summary>Whether it names its volume, or a volume names it. Such claims choose first.</summary>
+    public bool IsReserved(KubernetesObject claim) =>
+        claim.Spec["volumeName"].Text is not null || _free.Exists(volume => IsFor(volume, claim));
+
+    /// <returns>null if the claim gets a named volume</returns>
+    public KubernetesObject? Take(KubernetesObject claim)
+    {
+        var (name, storageClass) = (claim.Spec["volumeName"], claim.Spec["storageClassName"]);
+        var selector = LabelSelector.Of(claim.Spec["selector"]);
+        var found = name.Text is not null ? _free.Find(volume => volume.Name == name.Text)
+            : _free.Find(volume => IsFor(volume, claim))
+            ?? Match(claim, selector);
+        if (found is not null)
+            _free.Remove(found);
+        else if (name.Text is not null)
+            name.Error($"PersistentVolume {Shown.Short(name.Text)} is not defined, or another claim has it");
+        else if (selector.Requirements.Length > 0)
+            claim.Spec["selector"].Error("no free PersistentVolume matches");
+        else if (storageClass.Text is not null)
+            storageClass.Warn("no PersistentVolume has this class, so the claim is a local volume");
+        return found;
+    }
+
+    public KubernetesObject? FindFree(string? storageClass) => _free.Find(volume =>
+        storageClass is not null && volume.Spec["storageClassName"].Text == storageClass);
+
+    public void MarkMounted(KubernetesObject volume) => _mounted.Add(volume);
+
+    public void ReportUnclaimed()
+    {
+        foreach (var volume in all.Except(_mounted))
+            volume.Root.Skip("has no effect: no workload mounts a claim that matches it");
+    }
+
+    /// <summary>No binding is stored, so a choice among several could give a claim other data next time.</summary>
+    private KubernetesObject? Match(KubernetesObject claim, LabelSelector selector)
+    {
+        var matches = _free.Concat(_matched).Where(volume => !volume.Spec["claimRef"].Exists
+            && selector.Matches(volume.Labels)
+            && volume.Spec["storageClassName"].Text == claim.Spec["storageClassName"].Text).ToArray();
+        if (matches.Length == 0)
+            return null;
+        if (matches.Length > 1 || !_matched.Add(matches[0]))
+            claim.Spec.Error($"PersistentVolume {matches[0].Name} is one of several that match, or matches several "
+                + "claims: set volumeName, or a storage class that no PersistentVolume has");
+        else
+            claim.Spec.Warn($"uses PersistentVolume {matches[0].Name}, whose class matches: set volumeName to keep it");
+        return matches[0];
+    }
+
+    private static bool IsFor(KubernetesObject volume, KubernetesObject claim) => volume.Spec["claimRef"] is var to
+        && (to["name"].Text, to["namespace"].Text ?? claim.Namespace) == (claim.Name, claim.Namespace);
+}
+
+/// <summary>The claims of a namespace, and what mounting one means.</summary>
+internal sealed class VolumeClaims
+{
+    private readonly ObjectSet _set;
+    private readonly PersistentVolumes _volumes;
+    private readonly Dictionary<KubernetesObject, KubernetesObject?> _bound = [];
+    private readonly HashSet<KubernetesObject> _mounted = [];
+
+    public VolumeClaims(ObjectSet set, PersistentVolumes volumes)
+    {
+        (_set, _volumes) = (set, volumes);
+        foreach (var claim in set.All("PersistentVolumeClaim").OrderByDescending(volumes.IsReserved).ToArray())
+            _bound[claim] = volumes.Take(claim);
+    }
+
+    public static void CheckSinglePod(Workload workload, ObjectSet set)
+    {
+        foreach (var name in workload.SharedClaims)
+            if (set.Find("PersistentVolumeClaim", name)!.Spec["accessModes"] is var modes
+                && modes.Texts.Contains("ReadWriteOncePod")
+                && (workload.Replicas > 1 || set.Workloads.Count(one => one.SharedClaims.Contains(name)) > 1))
+                modes.Error("ReadWriteOncePod allows one pod, but several mount the claim");
+    }
+
+    public static MountDto Bind(Field hostPath, bool creates)
+    {
+        if (hostPath["path"].Text is not ['/', ..])
+            hostPath["path"].Error("expected an absolute path");
+        return new MountDto
+        {
+            Type = "bind",
+            Source = TemplateText.Escape(hostPath["path"].Text!),
+            BindOptions = new() { CreateMountpoint = creates && hostPath["type"].Text is null or "DirectoryOrCreate" },
+        };
+    }
+
+    /// <summary>The name includes the options, because an engine keeps those of an existing volume.</summary>
+    public static MountDto Nfs(Field nfs, IEnumerable<string> mountOptions)
+    {
+        var options = new SortedDictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["type"] = "nfs",
+            ["o"] = string.Join(',', mountOptions.Prepend($"addr={nfs["server"].Text}")),
+            ["device"] = $":{nfs["path"].Text}",
+        };
+        return new MountDto
+        {
+            Type = "volume",
+            Source = ObjectNames.OfService($"nfs {options["device"]} {options["o"]}"),
+            ReadOnly = nfs["readOnly"].IsOn,
+            VolumeOptions = new() { NoCopy = true, DriverConfig = new() { Name = "local", Options = options } },
+        };
+    }
+
+    /// <summary>The volume of one replica of a StatefulSet.</summary>
+    public MountDto OfTemplate(Field template, Workload workload)
+    {
+        var (metadata, spec) = (template["metadata"], template["spec"]);
+        _ = (metadata["labels"], metadata["annotations"], spec["accessModes"]); // one replica uses each volume
+        if (spec["storageClassName"].Text is not null)
+            spec["storageClassName"].Warn("has no effect: each replica gets a local volume");
+        if (spec["volumeName"].Text is not null || spec["selector"].Entries.Any())
+            spec.Error("a claim template cannot choose a PersistentVolume: remove volumeName and selector");
+        if (!ObjectNames.IsValid(metadata["name"].Text!, int.MaxValue, "-."))
+            metadata["name"].Error("use lower-case letters, digits and hyphens");
+        var prefix = $"{metadata["name"].Text}-{workload.Source.Name}-";
+        var usable = _volumes.FindFree(spec["storageClassName"].Text)
+            ?? _bound.Where(pair => pair.Key.Name.StartsWith(prefix, StringComparison.Ordinal))
+                .Select(pair => pair.Value).FirstOrDefault(volume => volume is not null);
+        if (usable is not null)
+            template.Error($"would use PersistentVolume {usable.Name}, but each replica gets a new local volume: "
+                + "remove the PersistentVolume, or mount it through a claim in the pod's volumes");
+        workload.IsBound = true;
+        return Named(prefix + "{{.Task.Ordinal}}");
+    }
+
+    /// <returns>null if the claim is not defined, which is reported</returns>
+    public MountDto? OfClaim(Field name, Workload workload)
+    {
+        if (_set.Find("PersistentVolumeClaim", name.Text) is not { } claim)
+        {
+            name.Error($"PersistentVolumeClaim {Shown.Short(name.Text!)} is not defined in namespace "
+                + $"{_set.Namespace}: " + (_set.IsIncremental ? "apply it first" : "add it to the files"));
+            return null;
+        }
+        _mounted.Add(claim);
+        _ = claim.Spec["accessModes"];
+        if (_bound[claim] is not { } volume)
+        {
+            workload.IsBound = true;
+            workload.SharedClaims.Add(claim.Name);
+            return Named(claim.Name);
+        }
+        _volumes.MarkMounted(volume);
+        var spec = volume.Spec;
+        _ = (spec["storageClassName"], spec["claimRef"]["name"], spec["claimRef"]["namespace"]);
+        workload.Constraints.AddRange(NodeTerms.Required(spec["nodeAffinity"]["required"]));
+        if (spec["nfs"].Exists)
+            return Nfs(spec["nfs"], spec["mountOptions"].Texts);
+        if (spec["hostPath"].Exists || spec["local"].Exists)
+            return spec["local"].Exists ? Bind(spec["local"], creates: false) : Bind(spec["hostPath"], creates: true);
+        spec.Error("set hostPath, local or nfs");
+        return null;
+    }
+
+    public void ReportUnused()
+    {
+        foreach (var claim in _bound.Keys.Except(_mounted))
+            claim.Root.Skip("no workload mounts it; its volume is created with the first one that does");
+    }
+
+    /// <summary>Like a Kubernetes volume, it starts empty whatever the image has there, and anyone can write.</summary>
+    private MountDto Named(string name) => new()
+    {
+        Type = "volume",
+        Source = _set.Prefixed(name),
+        VolumeOptions = new VolumeOptionsDto
+        {
+            NoCopy = true,
+            Labels = new SortedDictionary<string, string>(StringComparer.Ordinal)
+            {
+                [StackLabels.Namespace] = _set.Stack,
+                [ContainerOptions.WorldWritableLabel] = "true",
+            },
+        },
+    };
+}

@@ -1,0 +1,134 @@
+using System.Globalization;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>The mode, restart policy and update policy of a workload. Needs its translated pod and placement.</summary>
+internal static class WorkloadModes
+{
+    private const long DefaultBackoffLimit = 6;
+
+    public static void Apply(Workload workload, ObjectSet set)
+    {
+        if (workload.IsJob)
+            Job(workload);
+        else
+            Service(workload, set);
+        if (workload.SharedClaims.FirstOrDefault() is not { } claim)
+            return;
+        var isShared = workload.Replicas > 1 || PodAutoscalers.Of(workload, set)?["maxReplicas"].Number > 1;
+        // Otherwise each node would get a copy of the volume, with different data.
+        if (workload.Source.Kind == "DaemonSet")
+            workload.Pod["volumes"].Error($"the claim {claim} is on one node, so a DaemonSet cannot mount it: use "
+                + "hostPath or nfs");
+        else if (isShared)
+            workload.Affinities.Add("service==self");
+        if (isShared)
+            workload.Pod["volumes"].Warn($"all replicas run on one node, because they share the claim {claim}");
+        VolumeClaims.CheckSinglePod(workload, set);
+    }
+
+    private static void Service(Workload workload, ObjectSet set)
+    {
+        var (kind, spec) = (workload.Source.Kind, workload.Spec);
+        if (workload.Pod["restartPolicy"].Text is not (null or "Always"))
+            workload.Pod["restartPolicy"].Error($"a {kind} needs Always: use a Job for pods that end");
+        if (kind != "Pod")
+        {
+            var selector = kind == "ReplicationController"
+                ? LabelSelector.OfMap(spec["selector"])
+                : LabelSelector.Of(spec["selector"]);
+            if (!selector.Matches(workload.PodLabels))
+                spec["selector"].Error("does not match spec.template.metadata.labels");
+        }
+        var replicas = kind == "Pod" ? 1 : spec["replicas"].Number;
+        workload.MinReplicas = replicas == 0 ? null : PodAutoscalers.Of(workload, set)?["minReplicas"].Number;
+        workload.Replicas = replicas == 0 ? 0 : Math.Max(replicas ?? 1, workload.MinReplicas ?? 1);
+        workload.Service.Mode = kind == "DaemonSet"
+            ? new ServiceModeDto { Global = new() }
+            : new ServiceModeDto { Replicated = new() { Replicas = (ulong?)replicas } };
+        workload.Service.TaskTemplate!.RestartPolicy = new RestartPolicyDto { Condition = "any" };
+        workload.Options.SetSeconds(ServiceOptions.UpdateDeadline, spec["progressDeadlineSeconds"]);
+        if (kind == "StatefulSet")
+            Stateful(workload);
+        workload.Service.UpdateConfig = Update(workload);
+        workload.Service.RollbackConfig = workload.Service.UpdateConfig with { };
+    }
+
+    private static void Stateful(Workload workload)
+    {
+        var (spec, options) = (workload.Spec, workload.Options);
+        _ = (spec["persistentVolumeClaimRetentionPolicy"], spec["ordinals"]); // the schema check covers their fields
+        options.Set(IdentityOptions.Subdomain, spec["serviceName"].Text, spec["serviceName"]);
+        if (spec["podManagementPolicy"].Text != "Parallel")
+            options.Set(IdentityOptions.Ordered, "true", spec);
+        if (workload.IsBound)
+            return;
+        // Only a fenced pod is known to have stopped. The option also tells a requested fence from an implied one.
+        var isFenced = ServiceOptions.Exclusive.Read(workload.Source.Annotations.Map);
+        options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
+    }
+
+    private static UpdateConfigDto Update(Workload workload)
+    {
+        var isDeployment = workload.Source.Kind == "Deployment";
+        var strategy = workload.Spec[isDeployment ? "strategy" : "updateStrategy"];
+        var update = new UpdateConfigDto
+        {
+            Order = "stop-first",
+            FailureAction = "pause",
+            Delay = (workload.Spec["minReadySeconds"].Number ?? 0) * Quantity.Nano,
+        };
+        if (strategy["type"].Text == "Recreate")
+            return update with { Parallelism = 0 };
+        if (strategy["type"].Text == "OnDelete")
+            strategy["type"].Error("OnDelete is not supported: a changed template is always rolled out. Use "
+                + "RollingUpdate, and the annotation swarmnet.update-canary to pause after the first pod");
+        var (rolling, replicas) = (strategy["rollingUpdate"], workload.Replicas);
+        var surge = Quantity.Share(rolling["maxSurge"], replicas, roundsUp: true, isDeployment ? "25%" : "0");
+        var unavailable = Quantity.Share(rolling["maxUnavailable"], replicas, false, isDeployment ? "25%" : "1");
+        var startsFirst = surge > 0 && !workload.NeedsStopFirst && workload.Source.Kind != "StatefulSet";
+        return update with
+        {
+            Order = startsFirst ? "start-first" : "stop-first",
+            Parallelism = (ulong)Math.Max(1, (startsFirst ? surge : unavailable) ?? 1),
+        };
+    }
+
+    private static void Job(Workload workload)
+    {
+        var (spec, options, restart) = (workload.Spec, workload.Options, workload.Pod["restartPolicy"]);
+        if (restart.Text is null or "Always")
+            restart.Error("a job needs OnFailure or Never");
+        var isPod = workload.Source.Kind == "Pod";
+        workload.Service.TaskTemplate!.RestartPolicy =
+            new RestartPolicyDto { Condition = isPod && restart.Text == "Never" ? "none" : "on-failure" };
+        if (restart.Text == "OnFailure" && workload.Pod["volumes"].Items.Any(
+            volume => volume["emptyDir"].Exists || volume["ephemeral"].Exists))
+            options.Set(WorkloadLabels.RestartsOnFailure, "true", restart);
+        var parallelism = spec["parallelism"].Number ?? 1;
+        var completions = spec["completions"].Number ?? parallelism;
+        if (parallelism == 0)
+            spec["parallelism"].Error("must be at least 1");
+        workload.Replicas = Math.Min(parallelism, completions);
+        workload.Service.Mode = new ServiceModeDto
+        {
+            ReplicatedJob = new() { MaxConcurrent = (ulong)parallelism, TotalCompletions = (ulong)completions },
+        };
+        if (isPod)
+            return;
+        var limit = spec["backoffLimit"];
+        options.Set(ServiceOptions.BackoffLimit,
+            (limit.Number ?? DefaultBackoffLimit).ToString(CultureInfo.InvariantCulture), limit);
+        options.SetSeconds(ServiceOptions.TimeToLive, spec["ttlSecondsAfterFinished"]);
+        if (workload.Source.Kind != "CronJob")
+            return;
+        var cron = workload.Source.Spec;
+        options.Set(ServiceOptions.Schedule, cron["schedule"].Text, cron["schedule"]);
+        options.Set(ServiceOptions.ScheduleTimeZone, cron["timeZone"].Text, cron["timeZone"]);
+        options.Set(ServiceOptions.ScheduleOverlap, cron["concurrencyPolicy"].Text?.ToLowerInvariant(), cron);
+        options.Switch(ServiceOptions.ScheduleSuspended, cron["suspend"]);
+        options.Set(ServiceOptions.RunMissed, cron["startingDeadlineSeconds"].Exists ? "skip" : null, cron);
+    }
+}

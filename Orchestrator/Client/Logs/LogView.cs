@@ -1,0 +1,118 @@
+using System.CommandLine;
+using System.Text;
+using Orchestrator.Client.Commands;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Logs;
+
+/// <summary>Prints the logs of services, as the flags of a command say.</summary>
+internal static class LogView
+{
+    private const string All = "all";
+    private const string AllContainers = "--all-containers";
+
+    public static Option[] Flags() =>
+    [
+        Flag.Switch("--follow", "Keep streaming new log output", "-f"),
+        Flag.Text("--tail", "Lines from the end of each task's log, or all (default all)", "number", "-n"),
+        Flag.Text("--since", "Show logs since this time: 10m, 2026-11-20T17:00:00Z or Unix seconds", "time"),
+        Flag.Text("--until", "Show logs up to this time", "time"),
+        Flag.Text("--grep", "Show only lines that contain this text (applied after --tail)", "text"),
+        Flag.Text("--regex", "Show only lines that match (applied after --tail); (?i) ignores case", "pattern"),
+        Flag.Switch("--timestamps", "Print the time of each line", "-t"),
+        Flag.Switch("--details", "Print the attributes that the log driver keeps"),
+        Flag.Switch("--raw", "Print the lines as they are, without prefix"),
+        Flag.Switch("--no-task-ids", "Leave out the task ids"),
+        ContainerFlag.Create(),
+        Flag.Switch(AllContainers, "Show the logs of the main container, the init containers and the sidecars"),
+        Flag.NoResolve(),
+        Flag.NoTrunc(),
+    ];
+
+    /// <param name="services">whose tasks the log is of</param>
+    public static async Task<int> ShowAsync(
+        Invocation run, LogTarget target, LogSelection lines, IReadOnlyList<ServiceDto> services, CancellationToken ct)
+    {
+        if (lines.SelectsContainers)
+            await run.Api.RequirePodsAsync(lines.AllContainers ? AllContainers : ContainerFlag.Name, ct);
+        var isTerminal = !lines.SelectsContainers && services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
+        var prefixes = run.IsOn("--raw") || isTerminal ? null : new LogPrefixes(run);
+        if (prefixes is not null)
+            await prefixes.LearnAsync(services, ct);
+        await using var stream = await run.Api.StreamLogsAsync(target, lines, details: prefixes is not null, ct);
+        await run.Out.FlushAsync(ct);
+        if (isTerminal)
+        {
+            // The output of a terminal has no frames: it is passed on as it comes.
+            await using var output = run.Context.OpenOutput();
+            await stream.CopyToAsync(output, ct);
+        }
+        else
+            await PrintAsync(run, LogFrameReader.ReadAsync(stream, ct), prefixes, ct);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>What the flags ask for. Read it first: nobody is asked when they are wrong.</summary>
+    public static LogSelection Selection(Invocation run)
+    {
+        if (run.IsOn("--follow") && run.Text("--until") is not null)
+            throw CliException.Usage("--follow and --until cannot be used together", null, "Remove one of them.");
+        if (run.IsOn(AllContainers) && run.Has(ContainerFlag.Name))
+            throw CliException.Usage($"{ContainerFlag.Name} and {AllContainers} are mutually exclusive");
+        return new LogSelection(
+            Follow: run.IsOn("--follow"),
+            Since: Moment(run, "--since"),
+            Until: Moment(run, "--until"),
+            Grep: run.Text("--grep"),
+            Regex: run.Text("--regex"),
+            Timestamps: run.IsOn("--timestamps"),
+            Tail: run.Text("--tail") is { } tail ? run.Read("--tail", tail, ParseTail) : All)
+        {
+            Container = run.Text(ContainerFlag.Name) is { Length: > 0 } container ? container : null,
+            AllContainers = run.IsOn(AllContainers),
+        };
+    }
+
+    private static string? Moment(Invocation run, string flag) =>
+        run.Text(flag) is { } time ? run.Read(flag, time, text => TimeSyntax.ParseSince(text, run.Now)) : null;
+
+    private static string ParseTail(string text) => text == All ? All : Invariantly.Text(Invocation.ParseCount(text));
+
+    private static async Task PrintAsync(
+        Invocation run, IAsyncEnumerable<ReceivedLogLine> frames, LogPrefixes? prefixes, CancellationToken ct)
+    {
+        var flush = run.IsOn("--follow") || run.Context.OutIsTerminal;
+        await using var output = new LogOutput(run.Context);
+        await foreach (var frame in frames.WithCancellation(ct))
+        {
+            var stream = await output.ToAsync(error: frame.Stream != ReceivedStream.Out, ct);
+            if (frame.Stream == ReceivedStream.Gap)
+            {
+                await stream.WriteAsync((byte[])[.. "Warning: "u8, .. frame.Text.Span, (byte)'\n'], ct);
+                continue;
+            }
+            var text = frame.Text;
+            if (prefixes is not null)
+            {
+                var line = LogLineParser.Parse(text, run.IsOn("--timestamps"));
+                await stream.WriteAsync(Encoding.UTF8.GetBytes(await HeadAsync(run, line, prefixes, ct)), ct);
+                text = line.Message;
+            }
+            await stream.WriteAsync(text, ct);
+            if (text.Span is not [.., (byte)'\n'])
+                stream.WriteByte((byte)'\n');
+            if (flush)
+                await stream.FlushAsync(ct);
+        }
+    }
+
+    private static async Task<string> HeadAsync(
+        Invocation run, ParsedLine line, LogPrefixes prefixes, CancellationToken ct)
+    {
+        var time = line.Time.Length > 0 ? line.Time + " " : "";
+        var details = run.IsOn("--details") && line.Details.Length > 0 ? line.Details + " " : "";
+        return $"{time}{await prefixes.ForAsync(line, ct)}{details}";
+    }
+}

@@ -1,0 +1,61 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Core.Primitives.Templates;
+
+namespace Orchestrator.Client.Rendering;
+
+/// <summary>A parsed <c>--format</c> template, which is applied to JSON values.</summary>
+public sealed class TextTemplate
+{
+    private readonly ImmutableArray<TemplateNode> _nodes;
+
+    private TextTemplate(ImmutableArray<TemplateNode> nodes) => _nodes = nodes;
+
+    /// <exception cref="TemplateException">the template is not valid</exception>
+    public static TextTemplate Parse(string template) =>
+        new(TemplateParser.Parse(template, isPortable: false, TemplateFunctions.Check));
+
+    /// <exception cref="TemplateException">a field that <paramref name="schema"/> does not have</exception>
+    public string Render(JsonNode? value, TemplateSchema schema) =>
+        new TemplateEvaluator<TypedJson>(new JsonData(new(value, schema))).Render(_nodes);
+
+    private readonly record struct TypedJson(JsonNode? Node, TemplateSchema Schema);
+
+    private sealed class JsonData(TypedJson root) : ITemplateData<TypedJson>
+    {
+        public TypedJson Root => root;
+
+        public TypedJson Constant(ConstantNode constant) => constant.Value switch
+        {
+            bool flag => Untyped(flag),
+            decimal number => Untyped(number),
+            var text => Untyped((string)text),
+        };
+
+        public TypedJson Field(TypedJson target, FieldNode field) => field.Path.Aggregate(target, (value, name) => new(
+            value.Node is JsonObject map ? map[name] : null,
+            value.Schema.Member(name) ?? throw new TemplateException(Unknown(name, value.Schema), field.Position)));
+
+        /// <summary>Evaluates every argument, so that a misspelled field is reported whatever the data is.</summary>
+        public TypedJson Call(CallNode call, Func<TemplateNode, TypedJson> evaluate) =>
+            Untyped(TemplateFunctions.Call(call, [.. call.Arguments.Select(argument => evaluate(argument).Node)]));
+
+        public IEnumerable<(TypedJson Key, TypedJson Value)> Entries(TypedJson value) =>
+            TemplateValues.Elements(value.Node).Select((element, i) => (
+                value.Node is JsonObject map ? Untyped(map.GetAt(i).Key) : Untyped(i),
+                new TypedJson(element, value.Schema.Element ?? TemplateSchema.Open)));
+
+        public bool IsTrue(TypedJson value) => TemplateValues.IsTrue(value.Node);
+
+        public string ToText(TypedJson value) => TemplateValues.ToText(value.Node);
+
+        private static TypedJson Untyped(JsonNode? node) => new(node, TemplateSchema.Open);
+
+        private static string Unknown(string field, TemplateSchema schema)
+        {
+            if (schema.Element is not null)
+                return $"a list has no field \"{field}\": use {{{{range}}}} or {{{{index}}}}";
+            var hint = Suggestions.DidYouMean(field, schema.Fields) is { } meant ? $"{meant} " : "";
+            return $"there is no field \"{field}\". {hint}Fields: {string.Join(", ", schema.Fields)}";
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Specs;
+
+/// <summary>The flags of an allow-list. Removing the last caller leaves <c>none</c>.</summary>
+internal static class AllowFromFlag
+{
+    private static ServiceOption Option => NetworkPolicyOptions.AllowFrom;
+
+    public static ListFlag Create() => new OrderedFlag<string>(Option.Flag[2..], Option.Help)
+    {
+        Section = OptionFlags.SectionOf(Option),
+        Value = Option.Type.Name,
+        Removed = "an allowed service; removing the last one leaves none, and removing none allows all",
+        Parse = text => OptionTypes.SplitItems(Option.Type.Normalize(text), allowsCommas: false),
+        Key = item => item.ToLowerInvariant(),
+        Split = text => OptionTypes.SplitItems(text, allowsCommas: false),
+        Means = (text, item) =>
+            text.Equals(text.Contains(':') ? item : item.Split(':')[0], StringComparison.OrdinalIgnoreCase),
+        Get = Read,
+        Set = Write,
+    };
+
+    private static string[]? Read(ServiceSpecDto spec) => spec.Labels?.GetValueOrDefault(Option.Label) is { } text
+        ? OptionTypes.SplitItems(text, allowsCommas: false)
+        : null;
+
+    private static void Write(ServiceSpecDto spec, IReadOnlyList<string>? items)
+    {
+        var wasNone = Read(spec) is [CallerName.None];
+        spec.Labels = OptionFlags.With(spec.Labels, Option, items switch
+        {
+            null or [] => wasNone ? "" : CallerName.None,
+            [CallerName.None, _, ..] when wasNone => string.Join(',', items.Skip(1)),
+            _ => string.Join(',', items),
+        });
+    }
+}

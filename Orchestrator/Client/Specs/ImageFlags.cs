@@ -1,0 +1,34 @@
+using System.CommandLine;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Specs;
+
+/// <summary>Which image a tag stands for, who asks the registry, and with which credentials.</summary>
+internal static class ImageFlags
+{
+    public const string Resolve = "--resolve-image";
+    public const string NoResolve = "--no-resolve-image";
+    public const string WithAuth = "--with-registry-auth";
+
+    public const string Always = "always";
+    public const string Changed = "changed";
+    public const string Never = "never";
+
+    public static IEnumerable<Option> Options() =>
+    [
+        Flag.Text(Resolve, "When to resolve the tag to a digest, so that all tasks run the same image:\n"
+            + "always, changed (only when the image name changes) or never (default always)", "when"),
+        Flag.Switch(NoResolve, $"Do not resolve the tag to a digest; equivalent to {Resolve} never"),
+        Flag.Switch(WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
+    ];
+
+    /// <summary>
+    /// Somebody brings the images to the nodes. Those have no digest of a registry by which they are found.
+    /// </summary>
+    public static bool NodesHaveIt(ServiceSpecDto spec) =>
+        spec.Labels?.GetValueOrDefault(ServiceOptions.Pull.Label) is { } pull && pull != Always;
+
+    /// <summary>null when it was not said.</summary>
+    public static string? WhenToResolve(Invocation run) =>
+        run.IsOn(NoResolve) ? Never : run.Choice(Resolve, Always, Changed, Never);
+}

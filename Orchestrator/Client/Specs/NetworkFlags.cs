@@ -1,0 +1,60 @@
+using System.CommandLine;
+using Orchestrator.Client.Commands;
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Specs;
+
+/// <summary>--network: the networks that the tasks of a service join.</summary>
+internal static class NetworkFlags
+{
+    public const string Create = "--network";
+    public const string Add = "--network-add";
+    public const string Remove = "--network-rm";
+
+    private const string Forms = "my_net, host, or name=my_net,alias=web";
+
+    public static Option CreateOption => Flag.List(Create, $"Network to attach the tasks to: {Forms}", "network");
+
+    public static IEnumerable<Option> UpdateOptions =>
+    [
+        Flag.List(Add, $"Add or replace a network: {Forms}", "network"),
+        Flag.List(Remove, "Remove a network by its name", "network"),
+    ];
+
+    /// <summary>The daemon takes names, and says which one it does not know.</summary>
+    public static void ApplyCreate(Invocation run, ServiceSpecDto spec)
+    {
+        if (run.ParseEach(Create, NetworkSyntax.ParseAttachment) is { Count: > 0 } networks)
+            spec.Task().Networks = networks;
+    }
+
+    /// <summary>What is stored names networks by their ids, so what the user names is looked up.</summary>
+    public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        var added = run.ParseEach(Add, NetworkSyntax.ParseAttachment);
+        var removed = run.List(Remove);
+        if (added.Count == 0 && removed.Count == 0)
+            return;
+        var networks = (spec.Task().Networks ?? []).ToList();
+        foreach (var name in removed)
+        {
+            var id = await IdOfAsync(run, name, ct);
+            if (networks.RemoveAll(network => network.Target == id) == 0)
+                ListFlag.WarnOfMissing(run, Remove, [name]);
+        }
+        foreach (var network in added)
+        {
+            network.Target = await IdOfAsync(run, network.Target!, ct);
+            var at = networks.FindIndex(old => old.Target == network.Target);
+            if (at < 0)
+                networks.Add(network);
+            else
+                networks[at] = network;
+        }
+        spec.Task().Networks = networks.Count > 0 ? networks : null;
+    }
+
+    private static async Task<string> IdOfAsync(Invocation run, string name, CancellationToken ct) =>
+        (await NameSearch.WithHintAsync(run, NetworkClient.Kind, name, run.Api.GetClusterNetworkAsync, ct)).Id;
+}

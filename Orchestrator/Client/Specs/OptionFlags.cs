@@ -1,0 +1,96 @@
+using System.CommandLine;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Specs;
+
+/// <summary>The flags of <see cref="ServiceOptions"/>. <see cref="ListFlags"/> has the editable lists.</summary>
+internal static class OptionFlags
+{
+    private static IEnumerable<ServiceOption> Declared =>
+        ServiceOptions.All.Where(option => option.Type.FlagKind != FlagKind.EditableList);
+
+    public static IEnumerable<Option> Options() => Declared.Select(option => FlagOf(option).In(SectionOf(option)));
+
+    /// <summary>The values that shell completion offers after a flag.</summary>
+    public static string[] ChoicesOf(string flag) =>
+        [.. Declared.Where(option => option.Flag == flag).SelectMany(option => option.Type.Choices)];
+
+    public static void Apply(Invocation run, ServiceSpecDto spec)
+    {
+        foreach (var probe in ProbeOptions.Kinds)
+            RemoveReplacedProbe(run, probe, spec);
+        var before = AutoscaleOptions.Policy.Read(spec.Labels);
+        foreach (var option in Declared)
+            spec.Labels = Apply(run, option, spec.Labels);
+        // The settings for scaling to zero go with min=0.
+        if (before is { Min: 0 } && AutoscaleOptions.Policy.Read(spec.Labels) is not { Min: 0 })
+            foreach (var option in ActivationOptions.All.Where(one => !run.Has(one.Flag)))
+                spec.Labels = With(spec.Labels, option, "");
+        // The query goes with the target that needed it.
+        if (run.Has(AutoscaleOptions.Policy.Flag) && !run.Has(AutoscaleOptions.Query.Flag)
+            && AutoscaleOptions.Policy.Read(spec.Labels) is not { HasQuery: true })
+            spec.Labels = With(spec.Labels, AutoscaleOptions.Query, "");
+    }
+
+    /// <returns>the same instance if the flag was not given</returns>
+    public static IReadOnlyDictionary<string, string>? Apply(
+        Invocation run, ServiceOption option, IReadOnlyDictionary<string, string>? labels) =>
+        run.Has(option.Flag) ? With(labels, option, ValueOf(run, option.Flag, option.Type)) : labels;
+
+    /// <param name="value">an empty value removes the label</param>
+    public static IReadOnlyDictionary<string, string>? With(
+        IReadOnlyDictionary<string, string>? labels, ServiceOption option, string value) =>
+        value.Length > 0
+            ? KeyValues.With(labels, $"{option.Label}={value}")
+            : KeyValues.Without(labels, [option.Label]);
+
+    private static Option FlagOf(ServiceOption option)
+    {
+        var help = option.Default is null ? option.Help : $"{option.Help} (default {option.Default})";
+        return option.Type.FlagKind switch
+        {
+            FlagKind.Switch => Flag.Switch(option.Flag, option.Default == "false" ? option.Help : help),
+            FlagKind.List or FlagKind.EditableList => Flag.List(option.Flag, help, option.Type.Name),
+            FlagKind.Value => Flag.Text(option.Flag, help, option.Type.Name),
+        };
+    }
+
+    /// <summary>Derived from the declaration, so that a new option needs no entry here.</summary>
+    public static FlagSection SectionOf(ServiceOption option) => option.Flag[2..].Split('-')[0] switch
+    {
+        _ when option.JobsOnly => FlagSection.Jobs,
+        _ when ProbeOptions.IsProbeLabel(option.Label) => FlagSection.Health,
+        "image" or "pull" => FlagSection.Image,
+        "update" or "rollback" => FlagSection.Update,
+        "restart" => FlagSection.Restart,
+        "apparmor" or "pid" or "privileged" or "service" => FlagSection.Container,
+        "fs" or "run" or "expand" or "container" or "share" or "pre" => FlagSection.Container,
+        "network" or "publish" or "balance" or "dns" or "allow" or "bandwidth" => FlagSection.Networking,
+        "domain" or "http" => FlagSection.Http,
+        "volume" or "volumes" => FlagSection.Storage,
+        _ => FlagSection.Placement,
+    };
+
+    private static string ValueOf(Invocation run, string flag, OptionType type) => type switch
+    {
+        { FlagKind: FlagKind.Switch } => run.IsOn(flag) ? "true" : "false",
+        { FlagKind: FlagKind.List } => string.Join(',', run.ParseEach(flag, type.Normalize)),
+        { Choices.IsEmpty: false } => run.Choice(flag, [.. type.Choices])!,
+        _ => run.Read(flag, run.Text(flag)!, type.Normalize),
+    };
+
+    /// <summary>A new target replaces the previous one. An empty target removes the whole probe.</summary>
+    private static void RemoveReplacedProbe(Invocation run, ProbeOptions probe, ServiceSpecDto spec)
+    {
+        var given = probe.Targets.Select(target => target.Flag).Where(run.Has).ToArray();
+        if (given.Length == 0)
+            return;
+        if (given.Length > 1)
+            throw CliException.Usage($"{given[0]} and {given[1]} are mutually exclusive");
+        var removed = run.Text(given[0]) is "" ? probe.All
+            : given[0] == probe.Http.Flag ? [.. probe.Targets]
+            : [.. probe.Targets, .. probe.HttpSettings];
+        spec.Labels = KeyValues.Without(spec.Labels, [.. removed.Select(option => option.Label)]);
+    }
+}

@@ -1,0 +1,26 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Specs;
+
+/// <summary>The flags of options whose type is an <see cref="OptionTypes.ItemList"/>.</summary>
+internal static class OptionListFlags
+{
+    public static IEnumerable<ListFlag> All() =>
+        ServiceOptions.All.Where(option => option.Type.ItemKey is not null).Select(FlagOf);
+
+    private static ListFlag FlagOf(ServiceOption option) => new OrderedFlag<string>(option.Flag[2..], option.Help)
+    {
+        Section = OptionFlags.SectionOf(option),
+        Value = option.Type.Name,
+        Removed = $"a value of {option.Flag}",
+        Parse = text => [.. OptionTypes.SplitItems(option.Type.Normalize(text), option.Type.AllowsCommas)],
+        Key = option.Type.ItemKey!,
+        Split = text => OptionTypes.SplitItems(text, option.Type.AllowsCommas),
+        Means = (text, item) => option.Type.ItemKey!(text) == option.Type.ItemKey!(item),
+        Get = spec => spec.Labels?.GetValueOrDefault(option.Label) is { } text
+            ? OptionTypes.SplitItems(text, option.Type.AllowsCommas)
+            : null,
+        Set = (spec, items) => spec.Labels =
+            OptionFlags.With(spec.Labels, option, string.Join(option.Type.AllowsCommas ? '\n' : ',', items ?? [])),
+    };
+}

@@ -1,0 +1,101 @@
+using System.CommandLine;
+using Orchestrator.Client.Syntax;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Specs;
+
+/// <summary>Resources, where tasks go, logs, and how many.</summary>
+internal static class PlacementFlags
+{
+    public static IEnumerable<Option> Options() =>
+    [
+        .. ResourceOptions().In(FlagSection.Resources),
+        Flag.Text("--replicas", "Number of tasks (default 1)", "uint").In(FlagSection.General),
+        Flag.Text("--replicas-max-per-node", "Maximum number of tasks per node (default 0 = no limit)", "uint")
+            .In(FlagSection.Placement),
+        Flag.Text("--max-concurrent", "Maximum number of job tasks that run at once (default: all)", "uint")
+            .In(FlagSection.Jobs),
+        Flag.Text("--log-driver", "Log driver of the containers").In(FlagSection.Logging),
+        Flag.List("--log-opt", "Option of the log driver, key=value").In(FlagSection.Logging),
+        Flag.Text("--endpoint-mode", "Resolve the service name to a virtual IP (vip) or to all task addresses (dnsrr) "
+            + "(default vip)").In(FlagSection.Networking),
+    ];
+
+    private static IEnumerable<Option> ResourceOptions() =>
+    [
+        Flag.Text("--limit-cpu", "CPU limit per task, such as 0.5 or 2", "decimal"),
+        Flag.Text("--limit-memory", "Memory limit per task, such as 512m or 1.5g", "bytes"),
+        Flag.Text("--limit-pids", "Maximum number of processes and threads per task (default 0 = no limit)", "int"),
+        Flag.Text("--reserve-cpu", "CPUs to reserve for each task", "decimal"),
+        Flag.Text("--reserve-memory", "Memory to reserve for each task", "bytes"),
+    ];
+
+    public static void Apply(Invocation run, ServiceSpecDto spec)
+    {
+        ApplyResources(run, spec);
+        if (run.Has("--replicas-max-per-node"))
+            spec.Placement().MaxReplicas = run.Count("--replicas-max-per-node") ?? 0;
+        if (run.Choice("--endpoint-mode", "vip", "dnsrr") is { } mode)
+            spec.Endpoint().Mode = mode;
+        if (run.Has("--log-driver") || run.Has("--log-opt"))
+            spec.Task().LogDriver = LogDriver(run);
+    }
+
+    private static void ApplyResources(Invocation run, ServiceSpecDto spec)
+    {
+        if (run.Parse("--limit-cpu", SizeSyntax.ParseNanoCpus) is { } cpus)
+            spec.Limits().NanoCpus = cpus;
+        if (run.Parse("--limit-memory", SizeSyntax.ParseBytes) is { } memory)
+            spec.Limits().MemoryBytes = memory;
+        if (run.Count("--limit-pids") is { } pids)
+            spec.Limits().Pids = (long)Math.Min(pids, long.MaxValue);
+        if (run.Parse("--reserve-cpu", SizeSyntax.ParseNanoCpus) is { } reservedCpus)
+            spec.Reservations().NanoCpus = reservedCpus;
+        if (run.Parse("--reserve-memory", SizeSyntax.ParseBytes) is { } reservedMemory)
+            spec.Reservations().MemoryBytes = reservedMemory;
+    }
+
+    private static DriverDto LogDriver(Invocation run)
+    {
+        IReadOnlyDictionary<string, string>? options = null;
+        foreach (var text in run.List("--log-opt"))
+            options = run.Read("--log-opt", text, pair => KeyValues.With(options, pair));
+        return new DriverDto { Name = run.Text("--log-driver"), Options = options };
+    }
+
+    public static ServiceModeDto Mode(Invocation run)
+    {
+        var mode = run.Choice("--mode", ModeNames.All) ?? ModeNames.Replicated;
+        var counted = mode is ModeNames.Replicated or ModeNames.ReplicatedJob;
+        if (!counted && run.Has("--replicas"))
+            throw CliException.Usage($"--replicas cannot be used with --mode {mode}, which runs one task per node");
+        if (mode != ModeNames.ReplicatedJob && run.Has("--max-concurrent"))
+            throw CliException.Usage("--max-concurrent requires --mode replicated-job");
+        return mode switch
+        {
+            ModeNames.Global => new ServiceModeDto { Global = new EmptyDto() },
+            ModeNames.GlobalJob => new ServiceModeDto { GlobalJob = new EmptyDto() },
+            ModeNames.ReplicatedJob => new ServiceModeDto { ReplicatedJob = Job(run, new ReplicatedJobDto()) },
+            _ => new ServiceModeDto { Replicated = new ReplicatedModeDto { Replicas = run.Count("--replicas") } },
+        };
+    }
+
+    public static void ApplyScale(Invocation run, ServiceModeDto mode)
+    {
+        if (mode.ReplicatedJob is { } job)
+            Job(run, job);
+        else if (run.Has("--max-concurrent"))
+            throw CliException.Usage("--max-concurrent applies only to replicated jobs");
+        else if (run.Count("--replicas") is { } replicas)
+            (mode.Replicated ?? throw CliException.Usage("--replicas cannot be used with a global service"))
+                .Replicas = replicas;
+    }
+
+    private static ReplicatedJobDto Job(Invocation run, ReplicatedJobDto job)
+    {
+        var total = run.Count("--replicas");
+        job.TotalCompletions = total ?? job.TotalCompletions ?? 1;
+        job.MaxConcurrent = run.Count("--max-concurrent") ?? total ?? job.MaxConcurrent ?? 1;
+        return job;
+    }
+}

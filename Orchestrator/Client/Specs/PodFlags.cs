@@ -1,0 +1,125 @@
+using System.CommandLine;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Specs;
+
+/// <summary>The flags for a service's init containers and sidecars.</summary>
+internal static class PodFlags
+{
+    public const string Container = "--container";
+
+    private const string Forms = "name=NAME,image=IMAGE,args=WORDS,scratch=NAME:PATH,\n"
+        + "and container flags without their dashes, such as env=A=1";
+
+    private static readonly ImmutableArray<(string Flag, string Kind)> Kinds =
+        [("--init-container", PodContainerDto.Init), ("--sidecar", PodContainerDto.Sidecar)];
+
+    public static IEnumerable<Option> CreateOptions =>
+    [
+        Flag.List("--init-container", $"Container that completes before the main one starts: {Forms}", "container"),
+        Flag.List("--sidecar", $"Container that runs beside the main one: {Forms}", "container"),
+    ];
+
+    public static IEnumerable<Option> UpdateOptions =>
+    [
+        Flag.Text(Container, "Apply --image and the other container flags to this init container or sidecar", "name"),
+        Flag.List("--init-container-add", $"Add or replace an init container: {Forms}", "container"),
+        Flag.List("--init-container-rm", "Remove an init container by its name", "name"),
+        Flag.List("--sidecar-add", $"Add or replace a sidecar: {Forms}", "container"),
+        Flag.List("--sidecar-rm", "Remove a sidecar by its name", "name"),
+    ];
+
+    public static IReadOnlyList<PodContainerDto> PodContainers(this ServiceSpecDto spec) =>
+        spec.TaskTemplate?.Pod?.Containers ?? [];
+
+    public static Task CreateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct) =>
+        AddAsync(run, "", spec, ct);
+
+    public static Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        foreach (var (flag, kind) in Kinds)
+        {
+            var names = run.List($"{flag}-rm");
+            var removed = spec.PodContainers().Where(one => one.Kind == kind && names.Contains(one.Name)).ToList();
+            ListFlag.WarnOfMissing(run, $"{flag}-rm", names.Except(removed.Select(one => one.Name!)));
+            // The pod stays, even if it is empty: an update without one keeps the stored containers.
+            if (removed.Count > 0)
+                spec.Task().Pod = new PodDto { Containers = [.. spec.PodContainers().Except(removed)] };
+        }
+        return AddAsync(run, "-add", spec, ct);
+    }
+
+    /// <returns>null for the main container</returns>
+    public static PodContainerDto? Selected(Invocation run, ServiceSpecDto spec)
+    {
+        var main = PodOptions.MainName.Read(spec.Labels);
+        if (run.Text(Container) is not { } name)
+            return null;
+        return spec.PodContainers().FirstOrDefault(one => one.Name == name)
+            ?? (name == main ? null : throw new CliException(
+                ExitCode.NotFound, $"service {spec.Name} has no container {name}", null,
+                $"Its containers: {string.Join(", ", spec.PodContainers().Select(one => one.Name).Prepend(main))}"));
+    }
+
+    /// <summary>Exchanges the member with the main container. A second call undoes that.</summary>
+    public static void Swap(ServiceSpecDto spec, PodContainerDto member)
+    {
+        var task = spec.Task();
+        (task.ContainerSpec, member.ContainerSpec) = (member.ContainerSpec, task.ContainerSpec);
+        (task.Resources, member.Resources) = (member.Resources, task.Resources);
+        var labels = (spec.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
+            .ToLookup(label => PerContainerOptions.Contains(label.Key));
+        spec.Labels = labels[false].Concat(member.Options ?? ImmutableSortedDictionary<string, string>.Empty)
+            .ToImmutableSortedDictionary(StringComparer.Ordinal);
+        member.Options = labels[true].ToImmutableSortedDictionary(StringComparer.Ordinal);
+    }
+
+    private static async Task AddAsync(Invocation run, string suffix, ServiceSpecDto spec, CancellationToken ct)
+    {
+        var all = spec.PodContainers().ToList();
+        var added = new List<(PodContainerDto Member, string? Before)>();
+        foreach (var (flag, kind) in Kinds)
+            foreach (var fields in run.ParseEach(flag + suffix, text => PodContainerFields.Parse(run, text)))
+            {
+                if (added.Exists(one => one.Member.Name == fields.Name))
+                    throw CliException.Usage($"two containers have the name {fields.Name}");
+                added.Add((await fields.BuildAsync(run, kind, ct), fields.Before));
+                Put(all, added[^1].Member);
+            }
+        foreach (var (member, before) in added.Where(one => one.Before is not null))
+        {
+            all.Remove(member);
+            all.Insert(
+                all.FindIndex(one => one.Name == before) is var at and >= 0 ? at : throw CliException.Usage(
+                    $"before={before}: there is no other init container or sidecar of that name"),
+                member);
+        }
+        if (added.Count == 0)
+            return;
+        spec.Task().Pod = new PodDto { Containers = all };
+        ShareScratchOptions(spec);
+    }
+
+    /// <summary>The API requires the same options in each mount of a scratch volume; users write them once.</summary>
+    private static void ShareScratchOptions(ServiceSpecDto spec)
+    {
+        var mounts = spec.PodContainers().Select(member => member.ContainerSpec).Prepend(spec.Container())
+            .SelectMany(container => container?.Mounts ?? [])
+            .Where(mount => mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver);
+        foreach (var drivers in mounts.GroupBy(mount => mount.Source, mount => mount.VolumeOptions!.DriverConfig!))
+            foreach (var driver in drivers)
+                driver.Options ??= drivers.FirstOrDefault(other => other.Options is not null)?.Options;
+    }
+
+    /// <summary>A replacement keeps its position. A new init container follows the last one.</summary>
+    private static void Put(List<PodContainerDto> all, PodContainerDto member)
+    {
+        if (all.FindIndex(one => one.Name == member.Name) is var at and >= 0)
+            all[at] = member;
+        else if (member.Kind == PodContainerDto.Init)
+            all.Insert(all.FindLastIndex(one => one.Kind == PodContainerDto.Init) + 1, member);
+        else
+            all.Add(member);
+    }
+}

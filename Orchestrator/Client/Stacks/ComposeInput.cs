@@ -1,0 +1,33 @@
+namespace Orchestrator.Client.Stacks;
+
+/// <summary>What people ask for, and what their machine lends: nothing else of it is touched.</summary>
+public sealed record ComposeInput
+{
+    /// <summary>Of the stack; in front of the names of all that is made.</summary>
+    public required string Name { get; init; }
+
+    /// <summary>Later ones win. The folder of the first is the one that relative paths start from.</summary>
+    public required ImmutableArray<string> Files { get; init; }
+
+    /// <summary>Those of the files' services that are wanted besides the ones without a profile; <c>*</c> = all.
+    /// </summary>
+    public ImmutableArray<string> Profiles { get; init; } = [];
+
+    /// <summary>The images of services with a <c>build</c> section will be built.</summary>
+    public bool Builds { get; init; }
+
+    /// <summary>Part of the generated names of built images, whose tags are cluster-wide. Empty for default.</summary>
+    public string Namespace { get; init; } = "";
+
+    /// <summary>The present folder.</summary>
+    public required string Folder { get; init; }
+
+    /// <summary>What <c>~</c> stands for.</summary>
+    public required string Home { get; init; }
+
+    /// <summary>Of the caller's environment; null when it is not set.</summary>
+    public required Func<string, string?> Variable { get; init; }
+
+    /// <summary>The content at a full path; null when there is no such file.</summary>
+    public required Func<string, byte[]?> ReadFile { get; init; }
+}

@@ -1,0 +1,26 @@
+namespace Orchestrator.Client.Stacks;
+
+/// <summary>A file that was read.</summary>
+/// <param name="Path">in full</param>
+/// <param name="Name">as people know it</param>
+/// <param name="Folder">where its relative paths start</param>
+public sealed record ComposeFile(string Path, string Name, string Folder);
+
+/// <param name="Line">from 1; 0 = the file as a whole</param>
+public readonly record struct ComposePlace(ComposeFile Source, int Line)
+{
+    public override string ToString() => Line == 0 ? Source.Name : $"{Source.Name}:{Line}";
+}
+
+/// <summary>What is wrong, or has no effect, and what to write instead.</summary>
+/// <param name="IsError">nothing can be deployed before it is put right</param>
+public sealed record ComposeProblem(ComposePlace Place, string Text, bool IsError)
+{
+    public override string ToString() => $"{Place}: {(IsError ? "" : "warning: ")}{Text}";
+}
+
+/// <summary>The files cannot be deployed. All that was found is in it, warnings too.</summary>
+public sealed class ComposeException(ImmutableArray<ComposeProblem> problems) : Exception(string.Join('\n', problems))
+{
+    public ImmutableArray<ComposeProblem> Problems { get; } = problems;
+}

@@ -1,0 +1,68 @@
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>What a service may say for a single container, and what to write in its place.</summary>
+internal static class KeysWithoutEffect
+{
+    private const string Links = "links";
+    private const string CpuLimit = "use deploy: { resources: { limits: { cpus: \"0.5\" } } }";
+    private const string NoNeed = "no replacement is needed";
+    private const string OwnSpace = "each task has its own namespaces";
+
+    private const string OnNodes = "configure this in the Docker engine of suitable nodes, and place the service on "
+        + "them with deploy: { placement: { constraints: [node.labels.NAME==VALUE] } }";
+
+    private static readonly (string Key, string Instead)[] All =
+    [
+        ("annotations", "use labels"),
+        ("attach", "use swarmnet service logs to see the output of the tasks"),
+        ("blkio_config", OnNodes),
+        ("cgroup", OwnSpace),
+        ("cgroup_parent", OnNodes),
+        ("cgroupns_mode", OwnSpace),
+        ("container_name", "tasks are reached by the service name. To add an alias, use "
+            + "networks: { default: { aliases: [NAME] } }"),
+        ("cpu_count", CpuLimit),
+        ("cpu_percent", CpuLimit),
+        ("cpu_period", CpuLimit),
+        ("cpu_quota", CpuLimit),
+        ("cpu_rt_period", CpuLimit),
+        ("cpu_rt_runtime", CpuLimit),
+        ("cpu_shares", "use deploy: { resources: { reservations: { cpus: \"0.5\" } } }"),
+        ("cpuset", CpuLimit),
+        ("credential_spec", "this key applies only to Windows"),
+        ("develop", NoNeed),
+        ("device_cgroup_rules", OnNodes),
+        ("domainname", "use a fully qualified name, such as hostname: web.example.com"),
+        ("external_links", "attach both to the same external network, where they reach each other by name"),
+        ("gpus", "declare a generic resource on the nodes, and use deploy: { resources: { reservations: { "
+            + "generic_resources: [{ discrete_resource_spec: { kind: gpu, value: 1 } }] } } }"),
+        ("ipc", OwnSpace),
+        ("isolation", "this key applies only to Windows"),
+        ("mac_address", "each task has its own MAC address"),
+        ("mem_swappiness", OnNodes),
+        ("memswap_limit", "use deploy: { resources: { limits: { memory: 512m } } }"),
+        ("models", NoNeed),
+        ("oom_kill_disable", "use oom_score_adj"),
+        ("post_start", "run the command in the entrypoint"),
+        ("provider", "specify an image instead"),
+        ("pull_refresh_after", "to pull a newer image, deploy the stack again"),
+        ("runtime", OnNodes),
+        ("storage_opt", OnNodes),
+        ("use_api_socket", "use volumes: [/var/run/docker.sock:/var/run/docker.sock]"),
+        ("userns_mode", OnNodes),
+        ("uts", OwnSpace),
+        ("volume_driver", "define the volume and its driver in the top-level \"volumes\" section"),
+    ];
+
+    public static void Warn(Section service)
+    {
+        foreach (var (key, instead) in All)
+            service.Ignore(key, instead, zeroIsValue: key is "cpuset" or "mem_swappiness");
+        foreach (var link in service.Texts(Links))
+            if (Shown.Short(link.Text).Split(':') is [var other, var name] && other != name)
+                service.Warning(Links, $"the alias {name} has no effect: in service {other}, set "
+                    + $"networks: {{ default: {{ aliases: [{name}] }} }}", link.Place);
+    }
+}

@@ -1,0 +1,208 @@
+using System.Globalization;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>
+/// A map of the file, asked for one value after the other. What is wrong is noted, and what nobody asked for is no key
+/// that exists: there is no other list of keys.
+/// </summary>
+internal sealed class Section(YamlMap map, string path, ProblemList problems)
+{
+    private readonly HashSet<string> _asked = new(StringComparer.Ordinal);
+
+    public ComposePlace Place => map.Place;
+
+    public string Path => path;
+
+    public ProblemList Problems => problems;
+
+    public IEnumerable<YamlEntry> Entries => map.Entries;
+
+    /// <summary>null when it is absent or empty.</summary>
+    public YamlValue? Find(string key)
+    {
+        _asked.Add(key);
+        return map.Find(key);
+    }
+
+    public bool Has(string key) => Find(key) is not null;
+
+    public ComposePlace PlaceOf(string key) => map.Find(key)?.Place ?? Place;
+
+    /// <summary>How messages name a value: <c>services.web.image</c>.</summary>
+    public string At(string key) => path.Length == 0 ? key : $"{path}.{key}";
+
+    public void Error(string text) => problems.Error(Place, $"{path}: {text}");
+
+    /// <param name="place">when it is a line below that of the key</param>
+    public void Error(string key, string text, ComposePlace? place = null) =>
+        problems.Error(place ?? PlaceOf(key), $"{At(key)}: {text}");
+
+    /// <inheritdoc cref="Error(string, string, ComposePlace?)"/>
+    public void Warning(string key, string text, ComposePlace? place = null) =>
+        problems.Warning(place ?? PlaceOf(key), $"{At(key)}: {text}");
+
+    public string? Text(string key) => Find(key) switch
+    {
+        null => null,
+        YamlText text => text.Text,
+        var other => Refuse(key, other, "a string"),
+    };
+
+    public bool? Flag(string key) => Read(key, ParseFlag);
+
+    public long? Whole(string key, long least = 0) => Read(key, text => ParseWhole(text, least));
+
+    public ulong? Count(string key) => (ulong?)Whole(key);
+
+    /// <summary>In nanoseconds.</summary>
+    public long? Duration(string key) => Read(key, DurationSyntax.ParseNanoseconds);
+
+    public long? Bytes(string key) => Read(key, SizeSyntax.ParseBytes);
+
+    /// <summary>In billionths.</summary>
+    public long? Cpus(string key) => Read(key, SizeSyntax.ParseNanoCpus);
+
+    public double? Ratio(string key) => Read(key, text =>
+        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var ratio) && ratio <= 1
+            ? ratio : throw new FormatException("expected a number from 0 to 1, such as 0.25"));
+
+    public string? Word(string key, params string[] allowed) => Text(key) is not { } text ? null
+        : Array.Find(allowed, word => string.Equals(word, text, StringComparison.OrdinalIgnoreCase))
+            ?? Refuse(key, map.Find(key)!, "one of " + string.Join(", ", allowed));
+
+    /// <summary>A text alone is a list of one.</summary>
+    public ImmutableArray<YamlText> Texts(string key)
+    {
+        if (Find(key) is not { } value)
+            return [];
+        var items = ShortForms.List(value).Items;
+        foreach (var item in items.Where(item => item is not YamlText))
+            problems.Error(item.Place, $"{At(key)}: expected a string, but found {Shown.Kind(item)}");
+        return [.. items.OfType<YamlText>()];
+    }
+
+    public IReadOnlyList<string>? List(string key) =>
+        Texts(key) is { IsEmpty: false } texts ? [.. texts.Select(text => text.Text)] : null;
+
+    /// <summary>Items in their long form, or as text.</summary>
+    public IEnumerable<YamlValue> Items(string key)
+    {
+        if (Find(key) is not { } value)
+            return [];
+        if (value is YamlList list)
+            return list.Items.Where(item => !item.IsNull);
+        Refuse(key, value, "a list (each item starts with -)");
+        return [];
+    }
+
+    /// <summary>A map, or a list of <c>NAME=value</c>.</summary>
+    public IEnumerable<KeyValuePair<string, YamlText>> Pairs(string key)
+    {
+        if (Find(key) is not { } value)
+            yield break;
+        if (ShortForms.Pairs(value) is not { } pairs)
+        {
+            Refuse(key, value, "a map (NAME: value) or a list (- NAME=value)");
+            yield break;
+        }
+        foreach (var entry in pairs.Entries)
+            if (entry.Value is YamlText text)
+                yield return KeyValuePair.Create(entry.Key, text);
+            else
+                problems.Error(entry.Value.Place,
+                    $"{At(key)}.{entry.Key}: expected a string, but found {Shown.Kind(entry.Value)}");
+    }
+
+    /// <summary>As <see cref="Pairs"/>, in order; null when there are none. A name without a value has an empty one.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? Map(string key)
+    {
+        var texts = Pairs(key).ToImmutableSortedDictionary(
+            pair => pair.Key, pair => pair.Value.IsNull ? "" : pair.Value.Text, StringComparer.Ordinal);
+        return texts.IsEmpty ? null : texts;
+    }
+
+    /// <summary>A section below; null when it is absent.</summary>
+    public Section? Part(string key) => Find(key) is { } value ? Of(value, At(key)) : null;
+
+    public Section? Of(YamlValue value, string below)
+    {
+        if (value is YamlMap inner)
+            return new Section(inner, below, problems);
+        if (!value.IsNull)
+            problems.Error(value.Place, $"{below}: expected a map, but found {Shown.Kind(value)}: write "
+                + "NAME: value, indented further than the parent key");
+        return value.IsNull ? new Section(new YamlMap([], value.Place), below, problems) : null;
+    }
+
+    /// <summary>The sections below by their names, or by a list of names alone.</summary>
+    public IEnumerable<KeyValuePair<string, Section>> Parts(string key)
+    {
+        if (Find(key) is not { } value)
+            yield break;
+        if (ShortForms.Names(value) is not { } named)
+        {
+            Refuse(key, value, "a map or a list of names");
+            yield break;
+        }
+        foreach (var entry in named.Entries)
+            if (Of(entry.Value, $"{At(key)}.{entry.Key}") is { } part)
+                yield return KeyValuePair.Create(entry.Key, part);
+    }
+
+    /// <summary>Warns when the key is there, and not only to say no.</summary>
+    public void Ignore(string key, string instead, bool zeroIsValue = false)
+    {
+        if (Find(key) is not (null or YamlText { Text: "" or "false" or "0" } or YamlList { Items.IsEmpty: true })
+            || (zeroIsValue && Find(key) is YamlText { Text: "0" }))
+            Warning(key, $"has no effect: {instead}");
+    }
+
+    /// <summary>Refuses every key that was not asked for.</summary>
+    public void Close()
+    {
+        foreach (var entry in map.Entries)
+            if (!_asked.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
+                problems.Error(entry.KeyPlace, $"{At(Shown.Short(entry.Key))}: unknown key. "
+                    + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
+                        ?? $"Valid keys: {string.Join(", ", _asked.Order(StringComparer.Ordinal))}"));
+    }
+
+    public T? Read<T>(string key, Func<string, T> parse)
+        where T : struct
+    {
+        if (Text(key) is not { } text)
+            return null;
+        try
+        {
+            return parse(text);
+        }
+        catch (FormatException e)
+        {
+            var quoted = $"\"{Shown.Short(text)}\"";
+            Error(key, e.Message.Contains(quoted, StringComparison.Ordinal) ? e.Message : $"{quoted}: {e.Message}");
+            return null;
+        }
+    }
+
+    private string? Refuse(string key, YamlValue value, string need)
+    {
+        problems.Error(value.Place, $"{At(key)}: expected {need}, but found {Shown.Kind(value)}");
+        return null;
+    }
+
+    private static bool ParseFlag(string text) => text.ToLowerInvariant() switch
+    {
+        "true" or "yes" or "on" => true,
+        "false" or "no" or "off" => false,
+        _ => throw new FormatException("expected true or false"),
+    };
+
+    private static long ParseWhole(string text, long least) =>
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            && number >= least
+            ? number
+            : throw new FormatException($"expected an integer of at least {least}");
+}

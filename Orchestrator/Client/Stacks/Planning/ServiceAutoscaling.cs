@@ -1,0 +1,37 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>The extension that has the keys of the autoscaling label as a map, and the query as <c>promql</c>.
+/// </summary>
+internal static class ServiceAutoscaling
+{
+    public const string Key = "x-swarmnet-autoscale";
+
+    /// <param name="labels">the service's own</param>
+    public static IEnumerable<KeyValuePair<string, string>> Labels(
+        Section service, IReadOnlyDictionary<string, string>? labels)
+    {
+        var (policy, query) = (AutoscaleOptions.Policy, AutoscaleOptions.Query);
+        if (service.Part(Key) is not { } section)
+        {
+            if (policy.Validate(labels?.GetValueOrDefault(policy.Label)) is { } problem)
+                service.Error("deploy.labels", problem);
+            return [];
+        }
+        var text = string.Join(',', AutoscaleSyntax.Keys.SelectMany(
+            key => section.Texts(key).Select(value => $"{key}={value.Text}")));
+        List<KeyValuePair<string, string>> found = [new(policy.Label, text)];
+        if (section.Text("promql") is { } promql)
+            found.Add(new(query.Label, promql.Trim()));
+        section.Close();
+        var (parsed, expected) = AutoscaleSyntax.Parse(text);
+        if (found.Find(label => labels?.ContainsKey(label.Key) == true).Key is { } twice)
+            section.Error($"deploy.labels also has {twice}: remove one of the two");
+        else if (parsed is null)
+            section.Error($"expected {expected}");
+        else if (parsed.HasQuery != (found.Count > 1 || labels?.ContainsKey(query.Label) == true))
+            section.Error("promql needs the target query or query-value, and those need promql");
+        return found;
+    }
+}

@@ -1,0 +1,90 @@
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Translates a service's <c>build</c> section into the arguments of <c>docker build</c>.</summary>
+internal static class ServiceBuild
+{
+    public const string Key = "build";
+
+    private static readonly string[] Unsupported =
+    [
+        "dockerfile_inline", "entitlements", "isolation", "privileged", "provenance", "sbom", "secrets", "ulimits",
+    ];
+
+    /// <returns>null if the service has no such section, or the stack is deployed without building</returns>
+    public static PlannedBuild? Of(Section service, string? image, Stack stack)
+    {
+        if (!stack.Builds)
+        {
+            service.Ignore(Key, "use stack deploy --build to build the image and push it to the nodes");
+            return null;
+        }
+        if (service.Find(Key) is not { } value || image is null)
+            return null;
+        if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
+        {
+            service.Error("image", "an image that is built needs a name without a digest, such as shop/web:2");
+            return null;
+        }
+        if (service.Of(ShortForms.Build(value), service.At(Key)) is not { } build)
+            return null;
+        var context = PathOf(build.Text("context") ?? ".", build.PlaceOf("context"), stack);
+        var planned = new PlannedBuild(
+            image, [$"--tag={image}", .. Options(build, context, service.Text("platform"), stack), "--", context]);
+        build.Close();
+        if (!stack.BuiltImages.TryAdd(image, planned)
+            && !stack.BuiltImages[image].Arguments.SequenceEqual(planned.Arguments))
+            service.Error(Key, $"another service builds {image} differently: give each image its own name");
+        return planned;
+    }
+
+    /// <summary>For a service without <c>image</c>. A namespace has no underscore, so the prefix is unique.</summary>
+    public static string ImageNameOf(string key, Stack stack) =>
+        (stack.Namespace.Length == 0 ? "" : $"swarmnet-ns_{stack.Namespace}_")
+        + stack.Marks.NameOf(key).ToLowerInvariant();
+
+    /// <summary>A Git repository or a remote archive, which the builder downloads.</summary>
+    public static bool IsRemote(string context) => context.Contains("://", StringComparison.Ordinal)
+        || context.StartsWith("git@", StringComparison.Ordinal);
+
+    private static string PathOf(string context, ComposePlace place, Stack stack) =>
+        IsRemote(context) ? context : stack.Reading.Sources.FullPath(context, place.Source.Folder);
+
+    private static IEnumerable<string> Options(Section build, string context, string? platform, Stack stack)
+    {
+        if (build.Text("dockerfile") is { } file)
+            yield return $"--file={(IsRemote(context) ? file : Path.Combine(context, file))}";
+        foreach (var (name, value) in build.Pairs("args"))
+            if ((value.IsNull ? stack.Reading.Variables.Find(name) : value.Text) is { } text)
+                yield return $"--build-arg={name}={text}";
+        foreach (var (name, value) in build.Pairs("labels"))
+            yield return $"--label={name}={(value.IsNull ? "" : value.Text)}";
+        foreach (var (name, value) in build.Pairs("additional_contexts"))
+            yield return $"--build-context={name}={PathOf(value.Text, value.Place, stack)}";
+        foreach (var key in (string[])["target", "network", "shm_size"])
+            if (build.Text(key) is { } text)
+                yield return $"--{key.Replace('_', '-')}={text}";
+        foreach (var key in (string[])["no_cache", "pull"])
+            if (build.Flag(key) == true)
+                yield return $"--{key.Replace('_', '-')}";
+        (string Key, string Flag)[] lists =
+            [("cache_from", "cache-from"), ("cache_to", "cache-to"), ("ssh", "ssh"), ("tags", "tag")];
+        foreach (var (key, flag) in lists)
+            foreach (var text in build.List(key) ?? [])
+                yield return $"--{flag}={text}";
+        foreach (var host in build.Find("extra_hosts") is { } hosts ? ShortForms.Hosts(hosts).Items : [])
+            if (host is YamlText line)
+                yield return $"--add-host={line.Text.Replace('=', ':')}";
+            else
+                build.Error("extra_hosts", "expected NAME:ADDRESS", host.Place);
+        var platforms = build.List("platforms") ?? [];
+        if (platforms.Count > 1)
+            build.Error("platforms", "a pushed image has one platform: use a registry for multi-platform images");
+        if ((platforms is [var only] ? only : platform) is { } chosen)
+            yield return $"--platform={chosen}";
+        foreach (var key in Unsupported.Where(build.Has))
+            build.Error(key, "not supported: build the image with docker, and send it with swarmnet image push");
+    }
+}

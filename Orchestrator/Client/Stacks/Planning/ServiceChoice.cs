@@ -1,0 +1,58 @@
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>The services of the files, and those among them that are wanted: with one of the profiles, or without any.
+/// </summary>
+internal sealed class ServiceChoice
+{
+    private const string Profiles = "profiles";
+    private const string AllProfiles = "*";
+
+    private readonly Dictionary<string, ImmutableArray<string>> _profiles = new(StringComparer.Ordinal);
+    private readonly OrderedDictionary<string, Section> _wanted = new(StringComparer.Ordinal);
+    private readonly List<PodMember> _members = [];
+
+    public ServiceChoice(Section root, ImmutableArray<string> profiles)
+    {
+        if (!root.Has("services"))
+            root.Problems.Error(root.Place, "no services are defined: add a top-level \"services\" section");
+        foreach (var (key, service) in root.Parts("services"))
+        {
+            _profiles[key] = [.. service.Texts(Profiles).Select(text => text.Text)];
+            if (!_profiles[key].IsEmpty && !profiles.Contains(AllProfiles) && !_profiles[key].Intersect(profiles).Any())
+                continue;
+            if (PodMember.Read(key, service) is { } member)
+                _members.Add(member);
+            else
+                _wanted[key] = service;
+        }
+        // The containers of a service whose profile is not enabled are left out with it.
+        foreach (var member in _members.Where(member => member.Owner.Length > 0))
+            if (!Defines(member.Owner) || OwnerOf(member.Owner) is not null)
+                member.Service.Error(ServicePod.Key, ProblemOf(member.Owner)!);
+    }
+
+    /// <summary>The services that are the init containers and sidecars of this one.</summary>
+    public IReadOnlyList<PodMember> MembersOf(string key) => _members.FindAll(member => member.Owner == key);
+
+    /// <returns>null unless the service is an init container or sidecar</returns>
+    public string? OwnerOf(string key) => _members.Find(member => member.Key == key)?.Owner;
+
+    public IReadOnlyDictionary<string, Section> Wanted => _wanted;
+
+    /// <summary>Also true for a service whose profile is not enabled.</summary>
+    public bool Defines(string key) => _profiles.ContainsKey(key);
+
+    /// <returns>what is wrong with naming this service in another; null when nothing is</returns>
+    public string? ProblemOf(string key)
+    {
+        if (_wanted.ContainsKey(key))
+            return null;
+        if (OwnerOf(key) is { } owner)
+            return $"{key} is not a service of its own, but a container in the tasks of {Shown.Short(owner)}";
+        return _profiles.TryGetValue(key, out var profiles)
+            ? $"service {key} is not enabled: it requires the profile {string.Join(" or ", profiles)}"
+            : $"service {Shown.Short(key)} is not defined. {Suggestions.DidYouMean(Shown.Short(key), _profiles.Keys)}";
+    }
+}

@@ -1,0 +1,94 @@
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>How a service is reached: its networks, or whose it shares, and its ports.</summary>
+internal sealed class ServiceConnections
+{
+    private const string Mode = "network_mode";
+    private const string Networks = "networks";
+    private const string OfService = "service:";
+
+    /// <summary>Networks that every node has of its own, where no service has a name.</summary>
+    private static readonly string[] OfNodes = ["host", "bridge", "none"];
+
+    private ServiceConnections()
+    {
+    }
+
+    public IReadOnlyList<NetworkAttachmentDto>? Attachments { get; private init; }
+
+    public IReadOnlyList<PortConfigDto>? Ports { get; private init; }
+
+    /// <summary>By which the service shares the network of another one.</summary>
+    public ImmutableArray<KeyValuePair<string, string>> Labels { get; private init; } = [];
+
+    public static ServiceConnections Of(string key, Section service, Stack stack)
+    {
+        var ports = ServicePorts.Of(service);
+        var mode = service.Text(Mode);
+        if (mode is null or "default" || !IsAvailable(mode, service))
+            return new ServiceConnections { Attachments = Attach(key, service, stack), Ports = ports };
+        if (ports is not null)
+            service.Warning("ports", mode == "host"
+                ? "has no effect: with network_mode: host, the task already uses the node's ports"
+                : $"has no effect with network_mode: {Shown.Short(mode)}");
+        if (OfNodes.Contains(mode))
+            return new ServiceConnections { Attachments = [new NetworkAttachmentDto { Target = mode }] };
+        if (stack.Services.ProblemOf(mode[OfService.Length..]) is { } problem)
+            service.Error(Mode, problem);
+        else
+            return new ServiceConnections
+            {
+                Labels = [KeyValuePair.Create(
+                    ServiceOptions.NetworkFrom.Label, stack.Marks.NameOf(mode[OfService.Length..]))],
+            };
+        return new ServiceConnections();
+    }
+
+    private static bool NamesNetworks(Section service) =>
+        service.Find(Networks) is not (null or YamlList { Items.IsEmpty: true } or YamlMap { Entries.IsEmpty: true });
+
+    private static bool IsAvailable(string mode, Section service)
+    {
+        var problem = NamesNetworks(service) ? "it cannot be combined with networks. Remove one of the two keys"
+            : OfNodes.Contains(mode) || mode.StartsWith(OfService, StringComparison.Ordinal) ? null
+            : "the supported values are host, none, bridge and service:NAME";
+        if (problem is not null)
+            service.Warning(Mode, $"{Shown.Short(mode)} has no effect: {problem}");
+        return problem is null;
+    }
+
+    private static IReadOnlyList<NetworkAttachmentDto> Attach(string key, Section service, Stack stack)
+    {
+        var attachments = new List<NetworkAttachmentDto>();
+        foreach (var (network, options) in service.Parts(Networks))
+        {
+            var aliases = options.List("aliases");
+            var driverOptions = options.Map("driver_opts");
+            foreach (var single in new[] { "ipv4_address", "ipv6_address", "link_local_ips", "mac_address" })
+                options.Ignore(single, "the managers assign the addresses of tasks. Use the service name to reach "
+                    + "them");
+            foreach (var local in new[] { "priority", "gw_priority", "interface_name" })
+                options.Ignore(local, "nodes attach the networks of a task in order of name");
+            options.Close();
+            if (stack.Networks.Use(network, options.Place, service.At(Networks)) is { } name)
+                attachments.Add(Attach(name, key, aliases, driverOptions));
+        }
+        if (!NamesNetworks(service)
+            && stack.Networks.Use(StackNetworks.Default, service.Place, service.Path) is { } common)
+            attachments.Add(Attach(common, key, null, null));
+        foreach (var twice in attachments.GroupBy(one => one.Target).Where(group => group.Count() > 1))
+            service.Error(Networks, $"{twice.Count()} entries refer to the network {twice.Key}: keep only one");
+        return [.. attachments.OrderBy(attachment => attachment.Target, StringComparer.Ordinal)];
+    }
+
+    private static NetworkAttachmentDto Attach(
+        string name, string key, IReadOnlyList<string>? aliases, IReadOnlyDictionary<string, string>? options) => new()
+        {
+            Target = name,
+            Aliases = OfNodes.Contains(name) ? aliases : [.. aliases ?? [], key],
+            DriverOpts = options,
+        };
+}

@@ -1,0 +1,185 @@
+using System.Net;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>What a service says about each of its containers.</summary>
+internal static class ServiceContainer
+{
+    private const string AllCapabilities = "ALL";
+    private const string Latest = "latest";
+
+    public static ContainerSpecDto Of(string key, Section service, Stack stack)
+    {
+        var (added, dropped) = Capabilities(service);
+        return new ContainerSpecDto
+        {
+            Image = Image(service, stack.Builds ? ServiceBuild.ImageNameOf(key, stack) : null),
+            Labels = stack.Marks.Label(Labels(service, stack.Reading)),
+            // The API cannot tell an empty list from none; a single empty word clears the image's entrypoint.
+            Command = Words(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),
+            Args = Words(service, "command"),
+            Hostname = service.Text("hostname"),
+            Env = ServiceVariables.Of(service, stack.Reading),
+            Dir = service.Text("working_dir"),
+            User = service.Text("user"),
+            Groups = service.List("group_add"),
+            Init = service.Flag("init"),
+            StopSignal = service.Text("stop_signal"),
+            StopGracePeriod = service.Duration("stop_grace_period"),
+            Tty = service.Flag("tty") ?? false,
+            OpenStdin = service.Flag("stdin_open") ?? false,
+            ReadOnly = service.Flag("read_only") ?? false,
+            Mounts = new ServiceMounts(service, stack).All(),
+            Healthcheck = service.Part("healthcheck") is { } health ? Health(health) : null,
+            Hosts = Hosts(service),
+            DnsConfig = Dns(service),
+            Sysctls = service.Map("sysctls"),
+            CapabilityAdd = added,
+            CapabilityDrop = dropped,
+            Ulimits = Ulimits(service),
+            OomScoreAdj = service.Whole("oom_score_adj", least: -1000) ?? 0,
+        };
+    }
+
+    /// <param name="builtName">for an image that is built and has no name; null if nothing is built</param>
+    private static string? Image(Section service, string? builtName)
+    {
+        if ((service.Text("image") ?? (service.Has("build") ? builtName : null)) is not { Length: > 0 } text)
+        {
+            service.Error("no image is specified: " + (service.Has("build")
+                ? "use stack deploy --build, or set image to the name of the built image" : "add image: NAME:TAG"));
+            return null;
+        }
+        // A program of the nodes, where they run those in place of containers.
+        if (text[0] == '/' || ImageName.IsDigest(text))
+            return text;
+        if (!ImageName.TryParse(text, out var image))
+        {
+            service.Error("image", $"\"{Shown.Short(text)}\" is not a valid image name: use a lowercase name such as "
+                + "nginx:1.27 or registry.example/team/app:2");
+            return null;
+        }
+        return image switch
+        {
+            { Digest.Length: > 0 } => text,
+            { Tag.Length: > 0 } => ImageName.Listed(text),
+            _ => $"{ImageName.Listed(text)}:{Latest}",
+        };
+    }
+
+    private static SortedDictionary<string, string> Labels(Section service, StackReading reading)
+    {
+        var labels = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (name, value) in ServiceVariables.FromFiles(service, "label_file", reading))
+            labels[name] = value ?? "";
+        foreach (var (name, value) in service.Map("labels") ?? ImmutableSortedDictionary<string, string>.Empty)
+            labels[name] = value;
+        return labels;
+    }
+
+    /// <summary>A text is split as a shell does it; a list stays as it is.</summary>
+    public static IReadOnlyList<string>? Words(Section service, string key)
+    {
+        if (service.Find(key) is not YamlText text)
+            return service.List(key);
+        try
+        {
+            return ShellWords.Split(text.Text) is { Count: > 0 } words ? words : null;
+        }
+        catch (FormatException e)
+        {
+            service.Error(key, $"{e.Message}; to avoid nested quotes, use a list: [\"sh\", \"-c\", \"…\"]");
+            return null;
+        }
+    }
+
+    private static HealthcheckDto Health(Section health)
+    {
+        var isOff = health.Flag("disable") ?? false;
+        var test = health.Find("test") is YamlText line ? ["CMD-SHELL", line.Text] : health.List("test");
+        if (isOff && test is not null)
+            health.Error("disable", "cannot be combined with test: remove one of the two keys");
+        if (test is not (null or ["NONE" or "CMD" or "CMD-SHELL", ..]))
+            health.Error("test", "the list must start with CMD, CMD-SHELL or NONE, as in [\"CMD\", \"pg_isready\"]");
+        var planned = new HealthcheckDto
+        {
+            Test = isOff ? ["NONE"] : test,
+            Interval = health.Duration("interval") ?? 0,
+            Timeout = health.Duration("timeout") ?? 0,
+            StartPeriod = health.Duration("start_period") ?? 0,
+            StartInterval = health.Duration("start_interval") ?? 0,
+            Retries = (int)Math.Min(int.MaxValue, health.Whole("retries") ?? 0),
+        };
+        health.Close();
+        return planned;
+    }
+
+    /// <summary><c>name:ip</c> or <c>name=ip</c>, or a map, as lines of a hosts file.</summary>
+    private static List<string>? Hosts(Section service)
+    {
+        const string key = "extra_hosts";
+        var lines = new List<string>();
+        foreach (var item in service.Find(key) is { } hosts ? ShortForms.Hosts(hosts).Items : [])
+        {
+            if (item is not YamlText text)
+                service.Error(key, $"expected a string, but found {Shown.Kind(item)}", item.Place);
+            else if (ShortHost.Of(text.Text) is { Name.Length: > 0 } host && host.Addresses.All(address =>
+                address == ContainerSpecDto.HostGateway || IPAddress.TryParse(address, out _)))
+                lines.AddRange(host.Addresses.Select(address => $"{address} {host.Name}"));
+            else
+                service.Error(
+                    key, $"\"{Shown.Short(text.Text)}\": expected NAME:ADDRESS, such as db:10.0.0.5", text.Place);
+        }
+        return lines.Count > 0 ? lines : null;
+    }
+
+    private static DnsConfigDto? Dns(Section service)
+    {
+        var dns = new DnsConfigDto
+        {
+            Nameservers = service.List("dns"),
+            Search = service.List("dns_search"),
+            Options = service.List("dns_opt"),
+        };
+        return dns == new DnsConfigDto() ? null : dns;
+    }
+
+    /// <summary>As Docker's tools send them: what is both added and dropped is added.</summary>
+    private static (IReadOnlyList<string>? Added, IReadOnlyList<string>? Dropped) Capabilities(Section service)
+    {
+        var added = Capabilities(service, "cap_add");
+        var dropped = Capabilities(service, "cap_drop").Except(added).ToImmutableArray();
+        return (added.IsEmpty ? null : added, dropped.IsEmpty ? null : dropped);
+    }
+
+    private static ImmutableArray<string> Capabilities(Section service, string key)
+    {
+        const string Prefix = "CAP_";
+        var names = service.Texts(key).Select(text => text.Text.Trim().ToUpperInvariant())
+            .Select(name => name == AllCapabilities || name.StartsWith(Prefix, StringComparison.Ordinal)
+                ? name : Prefix + name)
+            .Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
+        return names.Contains(AllCapabilities) ? [AllCapabilities] : names;
+    }
+
+    private static List<UlimitDto>? Ulimits(Section service)
+    {
+        const string key = "ulimits";
+        if (service.Find(key) is not { } value || service.Of(value, service.At(key)) is not { } limits)
+            return null;
+        var planned = new List<UlimitDto>();
+        foreach (var entry in limits.Entries.OrderBy(entry => entry.Key, StringComparer.Ordinal))
+        {
+            var both = entry.Value is YamlText ? limits.Whole(entry.Key, least: -1) : null;
+            var part = entry.Value is YamlText ? null : limits.Part(entry.Key);
+            var (soft, hard) = (both ?? part?.Whole("soft", least: -1), both ?? part?.Whole("hard", least: -1));
+            part?.Close();
+            if (part is not null && (soft is null || hard is null))
+                limits.Error(entry.Key, "both limits are required, as in { soft: 20000, hard: 40000 }");
+            planned.Add(new UlimitDto { Name = entry.Key, Soft = soft ?? 0, Hard = hard ?? 0 });
+        }
+        return planned;
+    }
+}

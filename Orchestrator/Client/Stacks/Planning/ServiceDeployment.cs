@@ -1,0 +1,187 @@
+using System.Globalization;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>
+/// How many tasks a service has, where they go, what they may use and how they are replaced: the section
+/// <c>deploy</c>, and the keys of the service that say the same for a single container.
+/// </summary>
+internal sealed class ServiceDeployment(Section service)
+{
+    private readonly Section _deploy =
+        service.Part("deploy") ?? new Section(new YamlMap([], service.Place), service.At("deploy"), service.Problems);
+
+    public Section Section => _deploy;
+
+    public IReadOnlyDictionary<string, string>? Labels => _deploy.Map("labels");
+
+    public string? EndpointMode => _deploy.Word("endpoint_mode", "vip", "dnsrr");
+
+    public ServiceModeDto Mode()
+    {
+        var mode = _deploy.Word("mode", ModeNames.All) ?? ModeNames.Replicated;
+        var replicas = Either(_deploy.Count("replicas"), "replicas", service.Count, "scale");
+        if (replicas is not null && mode is ModeNames.Global or ModeNames.GlobalJob)
+            _deploy.Error("replicas", $"mode {mode} runs one task on every node: remove replicas");
+        return mode switch
+        {
+            ModeNames.Global => new ServiceModeDto { Global = new EmptyDto() },
+            ModeNames.GlobalJob => new ServiceModeDto { GlobalJob = new EmptyDto() },
+            ModeNames.ReplicatedJob => new ServiceModeDto
+            {
+                ReplicatedJob = new ReplicatedJobDto { MaxConcurrent = replicas, TotalCompletions = replicas },
+            },
+            _ => new ServiceModeDto { Replicated = new ReplicatedModeDto { Replicas = replicas } },
+        };
+    }
+
+    public UpdateConfigDto? Update(string key, params string[] onFailure)
+    {
+        if (_deploy.Part(key) is not { } update)
+            return null;
+        var planned = new UpdateConfigDto
+        {
+            Parallelism = update.Count("parallelism") ?? 1,
+            Delay = update.Duration("delay") ?? 0,
+            FailureAction = update.Word("failure_action", onFailure),
+            Monitor = update.Duration("monitor") ?? 0,
+            MaxFailureRatio = update.Ratio("max_failure_ratio") ?? 0,
+            Order = update.Word("order", "stop-first", "start-first") ?? "",
+        };
+        update.Close();
+        return planned;
+    }
+
+    public RestartPolicyDto? Restart()
+    {
+        var single = service.Read("restart", ParseRestart);
+        if (_deploy.Part("restart_policy") is not { } policy)
+            return single is { } simple
+                ? new RestartPolicyDto { Condition = simple.Condition, MaxAttempts = simple.Attempts }
+                : null;
+        var planned = new RestartPolicyDto
+        {
+            Condition = policy.Word("condition", "none", "on-failure", "any"),
+            Delay = policy.Duration("delay"),
+            MaxAttempts = policy.Count("max_attempts"),
+            Window = policy.Duration("window"),
+        };
+        policy.Close();
+        return planned;
+    }
+
+    public PlacementDto? Placement()
+    {
+        var place = _deploy.Part("placement");
+        var placement = new PlacementDto
+        {
+            Constraints = place?.List("constraints"),
+            Preferences = place is null ? null : Preferences(place),
+            MaxReplicas = place?.Count("max_replicas_per_node") ?? 0,
+            Platforms = service.Text("platform") is { Length: > 0 } platform ? [Platform(platform)] : null,
+        };
+        place?.Close();
+        return placement == new PlacementDto() ? null : placement;
+    }
+
+    public ResourcesDto? Resources()
+    {
+        var resources = _deploy.Part("resources");
+        var (most, least) = (resources?.Part("limits"), resources?.Part("reservations"));
+        var limits = new ResourceLimitsDto
+        {
+            NanoCpus = Either(most?.Cpus("cpus"), "resources.limits.cpus", service.Cpus, "cpus") ?? 0,
+            MemoryBytes = Either(most?.Bytes("memory"), "resources.limits.memory", service.Bytes, "mem_limit") ?? 0,
+            Pids = Either(
+                most?.Whole("pids", least: -1), "resources.limits.pids", key => service.Whole(key, least: -1),
+                "pids_limit") ?? 0,
+        };
+        limits.Pids = Math.Max(0, limits.Pids);
+        var reservations = new NodeResourcesDto
+        {
+            NanoCpus = least?.Cpus("cpus") ?? 0,
+            MemoryBytes = Either(
+                least?.Bytes("memory"), "resources.reservations.memory", service.Bytes, "mem_reservation") ?? 0,
+            GenericResources = least is null ? null : Generic(least),
+        };
+        least?.Ignore("devices", "declare a generic resource on the nodes, and use generic_resources: "
+            + "[{ discrete_resource_spec: { kind: gpu, value: 1 } }]");
+        foreach (var section in new[] { most, least, resources })
+            section?.Close();
+        var (hasLimits, hasReservations) = (limits != new ResourceLimitsDto(), reservations != new NodeResourcesDto());
+        return !hasLimits && !hasReservations ? null : new ResourcesDto
+        {
+            Limits = hasLimits ? limits : null,
+            Reservations = hasReservations ? reservations : null,
+        };
+    }
+
+    /// <summary>Behind all others: what nobody asked for is refused.</summary>
+    public void Close() => _deploy.Close();
+
+    private static List<PlacementPreferenceDto>? Preferences(Section placement)
+    {
+        var preferences = new List<PlacementPreferenceDto>();
+        foreach (var item in placement.Items("preferences"))
+            if (placement.Of(item, placement.At("preferences")) is { } preference)
+            {
+                var spread = new SpreadDto { SpreadDescriptor = preference.Text("spread") };
+                preferences.Add(new PlacementPreferenceDto { Spread = spread });
+                preference.Close();
+            }
+        return preferences.Count > 0 ? preferences : null;
+    }
+
+    private static List<GenericResourceDto>? Generic(Section reservations)
+    {
+        const string key = "generic_resources";
+        var resources = new List<GenericResourceDto>();
+        foreach (var item in reservations.Items(key))
+            if (reservations.Of(item, reservations.At(key)) is { } outer)
+            {
+                if (outer.Part("discrete_resource_spec") is { } resource)
+                {
+                    var counted = new DiscreteResourceDto
+                    {
+                        Kind = resource.Text("kind"), Value = resource.Whole("value") ?? 0,
+                    };
+                    if (counted.Value > 0)
+                        resources.Add(new GenericResourceDto { DiscreteResourceSpec = counted });
+                    resource.Close();
+                }
+                outer.Close();
+            }
+        return resources.Count > 0 ? resources : null;
+    }
+
+    /// <summary><c>linux/arm64/v8</c>; the variant is the image's affair.</summary>
+    private static PlatformDto Platform(string text) => text.Split('/') switch
+    {
+        [var os, var architecture, ..] => new PlatformDto { Os = os, Architecture = architecture },
+        _ => new PlatformDto { Os = "linux", Architecture = text },
+    };
+
+    private static SimpleRestart ParseRestart(string text) => text.Split(':') switch
+    {
+        ["no" or "false"] => new SimpleRestart("none", null),
+        ["always" or "unless-stopped"] => new SimpleRestart("any", null),
+        ["on-failure"] => new SimpleRestart("on-failure", null),
+        ["on-failure", var most]
+            when ulong.TryParse(most, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts) =>
+            new SimpleRestart("on-failure", attempts),
+        _ => throw new FormatException("expected no, always, unless-stopped, on-failure or on-failure:3"),
+    };
+
+    private readonly record struct SimpleRestart(string Condition, ulong? Attempts);
+
+    /// <summary>A setting that both <c>deploy</c> and the service itself can have. They must agree.</summary>
+    private T? Either<T>(T? deployed, string deployPath, Func<string, T?> read, string key) where T : struct
+    {
+        var own = read(key);
+        if (deployed is not null && own is not null && !deployed.Equals(own))
+            service.Error(key, $"differs from deploy.{deployPath}: remove one of the two");
+        return deployed ?? own;
+    }
+}

@@ -1,0 +1,96 @@
+using System.Globalization;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Completes the labels for domains and allow-lists with the stack's names and with <c>expose</c>.</summary>
+internal static class ServiceDomains
+{
+    private const string Labels = "deploy.labels";
+    private const string Expose = "expose";
+
+    public static ImmutableSortedDictionary<string, string> Complete(
+        ServiceSpecDto spec, Section service, Stack stack)
+    {
+        var labels = spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
+        // An error, not a warning: a site would be deployed without its password or allow-list.
+        foreach (var (label, text) in spec.TaskTemplate!.ContainerSpec!.Labels ?? labels.Clear())
+            if ((GatewayRules.Owns(label) || label == NetworkPolicyOptions.AllowFrom.Label)
+                && labels.GetValueOrDefault(label) != text)
+                service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
+        // The preview may have to omit these labels, so the managers would see them too late.
+        foreach (var problem in GatewayRules.InvalidLabels(labels))
+            service.Error(Labels, problem);
+        labels = WithCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
+        CheckPasswords(labels, service, stack);
+        CheckRoutes(labels, service, stack);
+        return WithExposedPort(labels, spec, service);
+    }
+
+    private static ImmutableSortedDictionary<string, string> WithCallers(
+        ImmutableSortedDictionary<string, string> labels, Stack stack) =>
+        NetworkPolicyOptions.AllowFrom.Read(labels) is { IsEmpty: false } callers
+            ? labels.SetItem(NetworkPolicyOptions.AllowFrom.Label, string.Join(',', callers.Select(caller =>
+                caller is { Namespace: null, IsNone: false } && stack.Services.Defines(caller.Service)
+                    ? caller with { Service = stack.Marks.NameOf(caller.Service) }
+                    : caller)))
+            : labels;
+
+    /// <summary>The managers see a new secret only after the deployment has begun.</summary>
+    private static void CheckPasswords(ImmutableSortedDictionary<string, string> labels, Section service, Stack stack)
+    {
+        if (GatewayOptions.BasicAuth.Read(labels) is { Length: > 0 } name
+            && stack.Secrets.Wanted.FirstOrDefault(file => file.Name == name)?.Request?.Data is { IsEmpty: false } data
+            && HtpasswdFile.Problem(data.Span) is { } problem)
+            service.Error(Labels, $"{GatewayOptions.BasicAuth.Label}: secret {name}: {problem}");
+    }
+
+    /// <summary>The managers check each service before the others exist.</summary>
+    private static void CheckRoutes(ImmutableSortedDictionary<string, string> labels, Section service, Stack stack)
+    {
+        var tls = GatewayOptions.Tls.Read(labels);
+        foreach (var route in GatewayOptions.Domains.Read(labels).Concat(GatewayOptions.Redirects.Read(labels)))
+        {
+            var name = GatewayOptions.NameOf(route);
+            if (!stack.RouteOwners.TryAdd(name, service.Path))
+                service.Error(Labels, $"route {name} is already used by {stack.RouteOwners[name]}");
+            else if (!stack.TlsModes.TryAdd(route.Host, tls) && stack.TlsModes[route.Host] != tls)
+                service.Error(Labels, $"services that share the host {route.Host} need the same "
+                    + GatewayOptions.Tls.Label);
+        }
+    }
+
+    private static ImmutableSortedDictionary<string, string> WithExposedPort(
+        ImmutableSortedDictionary<string, string> labels, ServiceSpecDto spec, Section service)
+    {
+        var domains = GatewayOptions.Domains.Read(labels);
+        if (domains.IsEmpty)
+        {
+            service.Ignore(Expose, "services on the same network reach each other on all ports");
+            return labels;
+        }
+        int[] exposed = [.. service.Texts(Expose).SelectMany(text => TcpPorts(text, service)).Distinct()];
+        var published = (spec.EndpointSpec?.Ports ?? []).Where(port => port.Protocol is null or "tcp")
+            .Select(port => port.TargetPort);
+        if (exposed.Length == 0 || domains.All(route => route.Port > 0) || labels.ContainsKey(GatewayOptions.Port.Label)
+            || HttpOptions.Ports.Read(labels).Length == 1 || published.Distinct().Count() == 1)
+            return labels;
+        var chosen = exposed is [var only] ? only : Array.Find(exposed, port => port == GatewayRules.HttpPort);
+        if (chosen > 0)
+            return labels.SetItem(GatewayOptions.Port.Label, chosen.ToString(CultureInfo.InvariantCulture));
+        service.Error(Expose, $"several ports could serve the domain: set {GatewayOptions.Port.Label} in {Labels}");
+        return labels;
+    }
+
+    /// <returns>the ends of a range, which are enough to make it ambiguous</returns>
+    private static int[] TcpPorts(YamlText text, Section service)
+    {
+        var parts = text.Text.Split('/');
+        int[] ports = [.. parts[0].Split('-').Select(OptionTypes.ParsePort)];
+        if (ports.Length <= 2 && !ports.Contains(0) && parts is [_] or [_, "tcp" or "udp" or "sctp"])
+            return parts is [_] or [_, "tcp"] ? ports : [];
+        service.Error(Expose, $"\"{Shown.Short(text.Text)}\": expected a port, such as 8080 or 8080/tcp", text.Place);
+        return [];
+    }
+}

@@ -1,0 +1,211 @@
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Volumes, folders of the nodes and memory that containers see as folders.</summary>
+internal sealed class ServiceMounts(Section service, Stack stack)
+{
+    private const string Volumes = "volumes";
+    private const string Tmpfs = "tmpfs";
+    private const string SharedMemory = "/dev/shm";
+    private const string OnNodes = "set the SELinux label of the directory on the nodes";
+
+    private static readonly string[] Propagations = ["private", "rprivate", "shared", "rshared", "slave", "rslave"];
+
+    private static readonly string[] Consistencies = ["consistent", "cached", "delegated"];
+
+    public IReadOnlyList<MountDto>? All()
+    {
+        var mounts = new List<MountDto>();
+        foreach (var item in service.Items(Volumes))
+            if ((item is YamlText text ? Short(text) : Long(item)) is { } mount)
+                mounts.Add(mount);
+        mounts.AddRange(service.Texts(Tmpfs).Select(Memory));
+        if (service.Bytes("shm_size") is { } size)
+            mounts.Add(Memory(SharedMemory, new TmpfsOptionsDto { SizeBytes = size }));
+        return mounts.Count > 0 ? mounts : null;
+    }
+
+    private static bool IsPath(string source) => source is ['.' or '/' or '~', ..];
+
+    private MountDto? Short(YamlText text)
+    {
+        var written = ShortMount.Of(text.Text);
+        var mount = written.Source.Length == 0
+            ? new MountDto { Type = "volume", Target = written.Target }
+            : Create(IsPath(written.Source) ? "bind" : "volume", written.Source, written.Target, text.Place);
+        if (written.Target is not ['/' or '{', ..])
+            Error(text.Place, $"\"{Shown.Short(written.Target)}\" is not an absolute path in the container: use a "
+                + "value such as data:/var/lib/data");
+        foreach (var option in written.Options.Split(',', StringSplitOptions.RemoveEmptyEntries))
+            if (mount is not null)
+                Apply(option, mount, text.Place);
+        if (mount is { Type: "bind", Source: { } source } && !source.Contains("{{", StringComparison.Ordinal)
+            && stack.ProjectPaths.ContainsKey(source))
+            stack.LocalFolders.Add(source);
+        return mount;
+    }
+
+    private void Apply(string option, MountDto mount, ComposePlace place)
+    {
+        switch (option)
+        {
+            case "rw":
+                return;
+            case "ro":
+                mount.ReadOnly = true;
+                return;
+            case "nocopy" when mount.Type == "volume":
+                mount.VolumeOptions = (mount.VolumeOptions ?? new VolumeOptionsDto()) with { NoCopy = true };
+                return;
+            case "z" or "Z":
+                service.Warning(Volumes, $"{option} has no effect: {OnNodes}", place);
+                return;
+            case var _ when mount.Type == "bind" && Propagations.Contains(option):
+                mount.BindOptions = new BindOptionsDto { Propagation = option };
+                return;
+            case var _ when Consistencies.Contains(option):
+                mount.Consistency = option;
+                return;
+            default:
+                Error(place, $"\"{Shown.Short(option)}\" is not a valid {mount.Type} option: expected one of ro, rw, "
+                    + (mount.Type == "bind" ? string.Join(", ", Propagations) : "nocopy"));
+                return;
+        }
+    }
+
+    private MountDto? Long(YamlValue item)
+    {
+        if (service.Of(item, service.At(Volumes)) is not { } part)
+            return null;
+        var type = part.Word("type", "volume", "bind", Tmpfs);
+        var (source, target) = (part.Text("source"), part.Text("target"));
+        var readOnly = part.Flag("read_only") ?? false;
+        var consistency = part.Text("consistency");
+        var (bind, volume, memory) = (part.Part("bind"), part.Part("volume"), part.Part(Tmpfs));
+        part.Close();
+        if (type is null && !part.Has("type"))
+            Error(item.Place, "type is missing: specify volume, bind or tmpfs");
+        if (target is null)
+            Error(item.Place, "target is missing: specify the path in the container");
+        if (type == "bind" && string.IsNullOrEmpty(source))
+            Error(item.Place, "source is missing: specify the path on the nodes");
+        if (type == Tmpfs && source is not null)
+            part.Error("source", "a tmpfs mount has no source: remove this key");
+        foreach (var (key, options) in new[] { ("bind", bind), ("volume", volume), (Tmpfs, memory) })
+            if (type is not null && options is not null && key != type)
+                part.Error(key, $"these options do not apply to type: {type}");
+        if (type is null || target is null)
+            return null;
+        var mount = string.IsNullOrEmpty(source)
+            ? new MountDto { Type = type, Target = target }
+            : Create(type, source, target, part.PlaceOf("source"));
+        if (mount is null)
+            return null;
+        mount.ReadOnly = readOnly;
+        mount.Consistency = consistency;
+        mount.BindOptions = bind is null ? null : Bind(bind);
+        mount.VolumeOptions = volume is null ? mount.VolumeOptions : Volume(volume, mount.VolumeOptions);
+        mount.TmpfsOptions = memory is null ? null : Memory(memory);
+        return mount;
+    }
+
+    private MountDto? Create(string type, string source, string target, ComposePlace place)
+    {
+        if (type == "bind")
+        {
+            var path = source[0] == '/' ? source : stack.Reading.Sources.FullPath(source, place.Source.Folder);
+            AddProjectPath(path, source, place);
+            return new MountDto { Type = type, Source = path, Target = target };
+        }
+        if (stack.Volumes.Find(source, place, service.At(Volumes)) is not { } volume)
+            return null;
+        if (volume.Options.DriverConfig?.Options?.GetValueOrDefault("device") is ['/', ..] device)
+            AddProjectPath(device, device, place);
+        return new MountDto { Type = type, Source = volume.Name, Target = target, VolumeOptions = volume.Options };
+    }
+
+    /// <summary>An absolute path inside the project counts too: that is what <c>${PWD}/data</c> becomes.</summary>
+    private void AddProjectPath(string path, string written, ComposePlace place)
+    {
+        var isInside = path != "/" && $"{path}/".StartsWith(place.Source.Folder + "/", StringComparison.Ordinal);
+        if ((written[0] != '/' || isInside) && !path.Contains(".Node.", StringComparison.Ordinal)
+            && !path.Contains('\0', StringComparison.Ordinal))
+            stack.ProjectPaths[path] = written;
+    }
+
+    private static BindOptionsDto Bind(Section bind)
+    {
+        var recursive = bind.Word("recursive", "enabled", "disabled", "writable", "readonly");
+        var options = new BindOptionsDto
+        {
+            Propagation = bind.Word("propagation", Propagations),
+            CreateMountpoint = bind.Flag("create_host_path") ?? false,
+            NonRecursive = recursive == "disabled",
+            ReadOnlyNonRecursive = recursive == "writable",
+            ReadOnlyForceRecursive = recursive == "readonly",
+        };
+        bind.Ignore("selinux", OnNodes);
+        bind.Close();
+        return options;
+    }
+
+    private static VolumeOptionsDto Volume(Section volume, VolumeOptionsDto? described)
+    {
+        var own = volume.Map("labels");
+        var options = (described ?? new VolumeOptionsDto()) with
+        {
+            NoCopy = volume.Flag("nocopy") ?? false,
+            Subpath = volume.Text("subpath"),
+        };
+        volume.Close();
+        return own is null ? options : options with
+        {
+            Labels = (options.Labels ?? own).ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(own),
+        };
+    }
+
+    private static TmpfsOptionsDto Memory(Section memory)
+    {
+        var options = new TmpfsOptionsDto
+        {
+            SizeBytes = memory.Bytes("size") ?? 0,
+            Mode = FileBits.Of(memory) ?? 0,
+        };
+        memory.Close();
+        return options;
+    }
+
+    /// <summary><c>/run:size=64m,mode=1777</c></summary>
+    private MountDto Memory(YamlText text)
+    {
+        var colon = text.Text.IndexOf(':', StringComparison.Ordinal);
+        var target = colon < 0 ? text.Text : text.Text[..colon];
+        var options = new TmpfsOptionsDto();
+        foreach (var option in colon < 0 ? [] : text.Text[(colon + 1)..].Split(','))
+            try
+            {
+                if (option.StartsWith("size=", StringComparison.Ordinal))
+                    options.SizeBytes = SizeSyntax.ParseBytes(option["size=".Length..]);
+                else if (option.StartsWith("mode=", StringComparison.Ordinal))
+                    options.Mode = FileBits.Parse(option["mode=".Length..]);
+                else
+                    service.Warning(Tmpfs, $"{Shown.Short(option)} has no effect: only size and mode are supported, "
+                        + "as in /run:size=64m,mode=1777", text.Place);
+            }
+            catch (FormatException e)
+            {
+                service.Error(Tmpfs, e.Message, text.Place);
+            }
+        return Memory(target, options);
+    }
+
+    private static MountDto Memory(string target, TmpfsOptionsDto options) => new()
+    {
+        Type = Tmpfs,
+        Target = target,
+        TmpfsOptions = options == new TmpfsOptionsDto() ? null : options,
+    };
+
+    private void Error(ComposePlace place, string text) => service.Error(Volumes, text, place);
+}

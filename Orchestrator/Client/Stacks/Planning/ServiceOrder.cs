@@ -1,0 +1,85 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>For which services one waits with its start, and of which it shares something.</summary>
+internal static class ServiceOrder
+{
+    private const string DependsOn = "depends_on";
+    private const string VolumesFrom = "volumes_from";
+
+    /// <summary>The labels that say it.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> Labels(Section service, Stack stack)
+    {
+        var waits = string.Join(',', Waits(service, stack));
+        if (waits.Length > 0)
+            yield return KeyValuePair.Create(ServiceOptions.DependsOn.Label, waits);
+        var sources = string.Join(',', Sources(service, stack));
+        if (sources.Length > 0)
+            yield return KeyValuePair.Create(ServiceOptions.VolumesFrom.Label, sources);
+    }
+
+    /// <summary>Each service behind those that it waits for, else as they are written.</summary>
+    public static ImmutableArray<string> Sort(ServiceChoice services)
+    {
+        var sorted = ImmutableArray.CreateBuilder<string>();
+        var seen = new Dictionary<string, bool>(StringComparer.Ordinal);
+        foreach (var key in services.Wanted.Keys)
+            Visit(key);
+        return sorted.ToImmutable();
+
+        void Visit(string key)
+        {
+            if (seen.TryGetValue(key, out var isDone))
+            {
+                if (!isDone)
+                    services.Wanted[key].Error(DependsOn, $"dependency cycle: {key} depends on itself");
+                return;
+            }
+            seen[key] = false;
+            foreach (var (other, _) in services.Wanted[key].Parts(DependsOn))
+                if (services.Wanted.ContainsKey(other))
+                    Visit(other);
+            seen[key] = true;
+            sorted.Add(key);
+        }
+    }
+
+    private static IEnumerable<string> Waits(Section service, Stack stack)
+    {
+        foreach (var (other, options) in service.Parts(DependsOn))
+        {
+            var condition = options.Word(
+                "condition", "service_started", "service_healthy", "service_completed_successfully");
+            var isNeeded = options.Flag("required") ?? true;
+            options.Ignore("restart", "a service keeps running when its dependency restarts");
+            options.Close();
+            // A task's own init containers and sidecars always start first.
+            if (stack.Services.OwnerOf(other) is { } owner && stack.Services.Wanted.GetValueOrDefault(owner) == service)
+                continue;
+            if (stack.Services.ProblemOf(other) is not { } problem)
+                yield return stack.Marks.NameOf(other) + (condition switch
+                {
+                    "service_healthy" => ":healthy",
+                    "service_completed_successfully" => ":completed",
+                    _ => "",
+                });
+            else if (isNeeded)
+                service.Warning(DependsOn, $"has no effect: {problem}", options.Place);
+        }
+    }
+
+    private static IEnumerable<string> Sources(Section service, Stack stack)
+    {
+        foreach (var text in service.Texts(VolumesFrom))
+        {
+            var parts = text.Text.Split(':');
+            if (parts[0] == "container")
+                service.Error(VolumesFrom, "a container exists on one node only: specify a service of the stack");
+            else if (stack.Services.ProblemOf(parts[0]) is { } problem)
+                service.Error(VolumesFrom, problem);
+            else
+                yield return stack.Marks.NameOf(parts[0]) + (parts is [_, "ro"] ? ":ro" : "");
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Makes the request of one service.</summary>
+internal static class ServicePlanner
+{
+    public static PlannedService Plan(string key, Section service, Stack stack)
+    {
+        StackMarks.CheckName(stack.Marks.NameOf(key), service);
+        var (container, options) = Container(key, service, stack);
+        var deployment = new ServiceDeployment(service);
+        var connections = ServiceConnections.Of(key, service, stack);
+        var order = ServiceOrder.Labels(service, stack);
+        var spec = new ServiceSpecDto
+        {
+            Name = stack.Marks.NameOf(key),
+            Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(options))
+                .SetItems(ServiceAutoscaling.Labels(service, deployment.Labels))
+                .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
+                .SetItem(StackLabels.Image, service.Text("image") ?? container.Image ?? ""),
+            TaskTemplate = new TaskSpecDto
+            {
+                ContainerSpec = container,
+                Resources = deployment.Resources(),
+                RestartPolicy = deployment.Restart(),
+                Placement = deployment.Placement(),
+                Networks = connections.Attachments,
+                LogDriver = service.Part("logging") is { } logging ? LogDriver(logging) : null,
+            },
+            Mode = deployment.Mode(),
+            UpdateConfig = deployment.Update("update_config", "pause", "continue", "rollback"),
+            RollbackConfig = deployment.Update("rollback_config", "pause", "continue"),
+            EndpointSpec = new EndpointSpecDto { Mode = deployment.EndpointMode, Ports = connections.Ports },
+        };
+        spec.Labels = ServiceDomains.Complete(spec, service, stack);
+        var build = ServiceBuild.Of(service, container.Image, stack);
+        spec.TaskTemplate.Pod = ServicePod.Of(key, build?.Image, stack);
+        KeysWithoutEffect.Warn(service);
+        deployment.Close();
+        service.Close();
+        return new PlannedService(key, spec, service.Place) { Build = build };
+    }
+
+    /// <returns>with the labels of the options that its keys set</returns>
+    public static (ContainerSpecDto Container, ImmutableSortedDictionary<string, string> Options) Container(
+        string key, Section service, Stack stack)
+    {
+        var container = ServiceContainer.Of(key, service, stack);
+        container.Secrets = References(stack.Secrets.Of(service), file =>
+            new SecretReferenceDto { SecretName = file.Name, File = file.Target });
+        container.Configs = References(stack.Configs.Of(service), file =>
+            new ConfigReferenceDto { ConfigName = file.Name, File = file.Target });
+        var security = ServiceSecurity.Of(service, stack.Reading.Sources);
+        container.Privileges = security.Privileges;
+        var options = Pull(service, stack.Builds).Concat(security.Labels).Concat(ServicePreStop.Labels(service));
+        return (container, options.ToImmutableSortedDictionary(StringComparer.Ordinal));
+    }
+
+    private static IReadOnlyList<T>? References<T>(ImmutableArray<NamedFile> files, Func<NamedFile, T> describe) =>
+        files.IsEmpty ? null : [.. files.Select(describe)];
+
+    /// <summary>When nodes ask the registry: what the policies of single hosts mean here.</summary>
+    private static IEnumerable<KeyValuePair<string, string>> Pull(Section service, bool builds)
+    {
+        switch (service.Text("pull_policy"))
+        {
+            case null:
+            case "build" when builds:
+                return [];
+            case "always":
+                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "always")];
+            case "missing" or "if_not_present":
+                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "missing")];
+            case "never":
+                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "never")];
+            default:
+                service.Warning("pull_policy", "has no effect: the supported values are always, missing and never");
+                return [];
+        }
+    }
+
+    private static DriverDto LogDriver(Section logging)
+    {
+        var driver = new DriverDto { Name = logging.Text("driver"), Options = logging.Map("options") };
+        logging.Close();
+        return driver;
+    }
+}

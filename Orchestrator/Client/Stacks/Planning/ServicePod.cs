@@ -1,0 +1,141 @@
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Turns the services that have <c>x-swarmnet-pod</c> into init containers and sidecars.</summary>
+internal static class ServicePod
+{
+    public const string Key = "x-swarmnet-pod";
+
+    private const string DependsOn = "depends_on";
+
+    private static readonly string[] TaskKeys =
+    [
+        "dns", "dns_opt", "dns_search", "expose", "extra_hosts", "hostname", "logging", "networks", "pid", "platform",
+        "ports", "scale", "sysctls", "volumes_from", ServiceAutoscaling.Key,
+    ];
+
+    private static readonly string[] TaskDeployKeys =
+        ["endpoint_mode", "mode", "placement", "replicas", "restart_policy", "rollback_config", "update_config"];
+
+    /// <param name="builtImage">the image that the owner builds, if any</param>
+    /// <returns>null if no service joins the owner</returns>
+    public static PodDto? Of(string owner, string? builtImage, Stack stack)
+    {
+        var members = stack.Services.MembersOf(owner);
+        if (members.Count == 0)
+            return null;
+        var containers = Sort(members, owner).Select(member => Plan(member, builtImage, stack)).ToList();
+        foreach (var twice in members.GroupBy(member => member.Name).Where(same => same.Count() > 1))
+            twice.Last().Service.Error(Key, $"another container of {owner} has the name {Shown.Short(twice.Key)}");
+        return new PodDto { Containers = containers };
+    }
+
+    /// <summary>Init containers, then sidecars, as they are written; each after those that it depends on.</summary>
+    private static List<PodMember> Sort(IReadOnlyList<PodMember> members, string owner)
+    {
+        var (sorted, seen) = (new List<PodMember>(), new HashSet<string>(StringComparer.Ordinal));
+        foreach (var member in members.OrderBy(member => member.Kind != PodContainerDto.Init))
+            Visit(member);
+        return sorted;
+
+        void Visit(PodMember member)
+        {
+            if (!seen.Add(member.Key))
+            {
+                if (!sorted.Contains(member))
+                    member.Service.Error(DependsOn, $"dependency cycle: {member.Key} depends on itself");
+                return;
+            }
+            foreach (var (other, options) in member.Service.Parts(DependsOn))
+                if (members.FirstOrDefault(one => one.Key == other) is { } sibling)
+                    Visit(sibling);
+                else
+                    member.Service.Error(DependsOn, other == owner
+                        ? $"init containers and sidecars start before {owner}: remove this entry"
+                        : $"{Shown.Short(other)} is not in the pod of {owner}: move this entry to {owner}",
+                        options.Place);
+            sorted.Add(member);
+        }
+    }
+
+    private static PodContainerDto Plan(PodMember member, string? builtImage, Stack stack)
+    {
+        var (service, deployment) = (member.Service, new ServiceDeployment(member.Service));
+        RefuseTaskKeys(member, deployment.Section);
+        var (container, options) = ServicePlanner.Container(member.Key, service, stack);
+        var labels = deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
+        foreach (var label in labels.Keys.Where(label => !PerContainerOptions.Contains(label)))
+            deployment.Section.Error("labels", $"{Shown.Short(label)} {Misplaced(member)}");
+        if (ServiceBuild.Of(service, container.Image, stack) is { } build && build.Image != builtImage)
+            service.Error(ServiceBuild.Key, $"only the image of {member.Owner} can be built: use that image, or build "
+                + "this one with docker and send it with swarmnet image push");
+        if (member.Kind == PodContainerDto.Init)
+            RefuseKeysOfRunning(service, container);
+        options = options.SetItems(labels);
+        var planned = new PodContainerDto
+        {
+            Name = member.Name, Kind = member.Kind, ContainerSpec = container, Resources = deployment.Resources(),
+            Options = options.IsEmpty ? null : options,
+        };
+        KeysWithoutEffect.Warn(service);
+        deployment.Close();
+        service.Close();
+        return planned;
+    }
+
+    /// <summary>The values that make the file behave alike under Docker Compose are accepted.</summary>
+    private static void RefuseTaskKeys(PodMember member, Section deploy)
+    {
+        var service = member.Service;
+        foreach (var key in TaskKeys.Where(service.Has))
+            service.Error(key, Misplaced(member));
+        foreach (var key in TaskDeployKeys.Where(deploy.Has))
+            deploy.Error(key, Misplaced(member));
+        if (service.Text("network_mode") is { } mode && mode != $"service:{member.Owner}")
+            service.Error("network_mode", Misplaced(member));
+        if ((service.Text("restart"), member.Kind) is not ((null, _) or ("no" or "false", PodContainerDto.Init)
+            or ("always" or "unless-stopped", PodContainerDto.Sidecar)))
+            service.Error("restart", Misplaced(member));
+    }
+
+    private static void RefuseKeysOfRunning(Section init, ContainerSpecDto container)
+    {
+        const string Problem = "does not apply to an init container: remove it, or use kind: sidecar";
+        if (container.Healthcheck?.Test is [not "NONE", ..])
+            init.Error("healthcheck", Problem);
+        if (init.Has("pre_stop"))
+            init.Error("pre_stop", Problem);
+    }
+
+    private static string Misplaced(PodMember member) =>
+        $"applies to the whole task, not to one of its containers: set it in service {member.Owner}";
+}
+
+/// <summary>A service of the file that is a container of another service's tasks.</summary>
+/// <param name="Key">its name in the file</param>
+/// <param name="Name">of the container</param>
+internal sealed record PodMember(string Key, Section Service, string Owner, string Kind, string Name)
+{
+    private const int MaxNameLength = 63;
+
+    /// <returns>null for an ordinary service</returns>
+    public static PodMember? Read(string key, Section service)
+    {
+        if (service.Part(ServicePod.Key) is not { } pod)
+            return null;
+        var member = new PodMember(
+            key, service, pod.Text("of") ?? "", pod.Word("kind", PodContainerDto.Init, PodContainerDto.Sidecar) ?? "",
+            pod.Text("name") ?? key.ToLowerInvariant().Replace('_', '-').Replace('.', '-'));
+        if (member.Owner.Length == 0 || !pod.Has("kind"))
+            pod.Error("of and kind are required, as in { of: web, kind: sidecar }");
+        if (member.Name is [] or ['-', ..] or [.., '-'] or { Length: > MaxNameLength } or PodNames.Main
+            || !member.Name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
+            pod.Error("name", $"\"{Shown.Short(member.Name)}\" is not a valid container name: use at most "
+                + $"{MaxNameLength} lower-case letters, digits and inner hyphens, and not \"{PodNames.Main}\"");
+        pod.Close();
+        return member;
+    }
+}

@@ -1,0 +1,134 @@
+using System.Net;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Published ports, in their short and their long form.</summary>
+internal static class ServicePorts
+{
+    private const string Key = "ports";
+    private const string Example = "use a value such as \"8080:80\" or \"53:53/udp\"";
+    private const int Most = 1000;
+
+    public static IReadOnlyList<PortConfigDto>? Of(Section service)
+    {
+        var ports = new List<PortConfigDto>();
+        foreach (var item in service.Items(Key))
+        {
+            try
+            {
+                if (item is YamlText text)
+                    ports.AddRange(Short(text, service));
+                else if (service.Of(item, service.At(Key)) is { } part)
+                    ports.AddRange(Long(part));
+            }
+            catch (FormatException e)
+            {
+                service.Error(Key, e.Message, item.Place);
+            }
+            if (ports.Count > Most)
+            {
+                service.Error(Key, $"a service can publish at most {Most} ports");
+                return null;
+            }
+        }
+        return ports.Count == 0 ? null
+            : [.. ports.OrderBy(port => port.PublishedPort).ThenBy(port => port.TargetPort)];
+    }
+
+    private static IEnumerable<PortConfigDto> Short(YamlText text, Section service)
+    {
+        var written = ShortPort.Of(text.Text);
+        var protocol = ParseProtocol(written.Protocol);
+        var target = ParseRange(written.Target);
+        var published = written.Published.Length > 0 ? ParseRange(written.Published) : (PortRange?)null;
+        if (written.HostIp.Length > 0 && !IPAddress.TryParse(written.HostIp, out _))
+            throw new FormatException($"\"{Shown.Short(text.Text)}\" has too many parts: {Example}");
+        var address = written.HostIp.Length > 0 ? ParseAddress(written.HostIp) : "";
+        var isLocal = IsSpecific(address);
+        if (isLocal)
+            service.Warning(Key, HostModeWarning(address), text.Place);
+        if (published is { } outside && target.Count > 1 && outside.Count != target.Count)
+            throw new FormatException(
+                $"{outside.Count} published ports do not match {target.Count} container ports");
+        return Enumerable.Range(0, published?.Count ?? target.Count).Select(i => new PortConfigDto
+        {
+            Protocol = protocol,
+            TargetPort = target.First + (target.Count == 1 ? 0 : (uint)i),
+            PublishedPort = published is { } range ? range.First + (uint)i : 0,
+            PublishMode = isLocal ? "host" : "ingress",
+            HostIp = isLocal ? address : null,
+            PublishedPortEnd = isLocal ? 0 : null,
+        });
+    }
+
+    private static IEnumerable<PortConfigDto> Long(Section port)
+    {
+        var target = port.Text("target") is { } inside ? ParseRange(inside) : throw new FormatException(
+            "target is missing: specify the container port");
+        var published = port.Text("published") is { Length: > 0 } outside and not "0" ? ParseRange(outside) : default;
+        var mode = Mode(port);
+        var address = port.Text("host_ip") is { Length: > 0 } written ? ParseAddress(written) : "";
+        if (mode != "host" && IsSpecific(address))
+        {
+            mode = "host";
+            port.Warning("host_ip", HostModeWarning(address));
+        }
+        var planned = new PortConfigDto
+        {
+            Name = port.Text("name"),
+            Protocol = ParseProtocol(port.Text("protocol") ?? ""),
+            TargetPort = target.First,
+            PublishedPort = published.First,
+            PublishMode = mode,
+        };
+        port.Ignore("app_protocol", "swarmnet does not inspect the application protocol");
+        port.Close();
+        if (target.Count > 1)
+            throw new FormatException("target must be a single port: for a range, use \"8080-8082:80-82\"");
+        if (mode == "host")
+        {
+            // Left out they would mean: as it was.
+            planned.HostIp = address;
+            planned.PublishedPortEnd = published.Count > 1 ? published.Last : 0;
+        }
+        else if (published.Count > 1)
+        {
+            throw new FormatException(
+                "published must be a single port: a range requires mode: host, where each task gets one of its ports");
+        }
+        return [planned];
+    }
+
+    private static string ParseAddress(string text) => IPAddress.TryParse(text, out var address)
+        ? address.ToString()
+        : throw new FormatException($"host_ip: \"{Shown.Short(text)}\" is not a valid IP address");
+
+    /// <summary>The routing mesh listens on all addresses, so it would open what the file restricts.</summary>
+    private static bool IsSpecific(string address) => address is not ("" or "0.0.0.0" or "::");
+
+    private static string HostModeWarning(string address) =>
+        $"a port on {address} is published with mode: host, so it is open only on nodes that run a task, and each "
+        + "task needs its own node. Remove the address to publish the port on all addresses of all nodes";
+
+    private static string Mode(Section port)
+    {
+        // An old manual says so, and the engines have always taken it for ingress.
+        if (port.Text("mode") != "overlay")
+            return port.Word("mode", "ingress", "host") ?? "ingress";
+        port.Warning("mode", "overlay is not a valid mode, so ingress is used instead");
+        return "ingress";
+    }
+
+    private static string ParseProtocol(string text) => text.ToLowerInvariant() switch
+    {
+        "" or "tcp" => "tcp",
+        "udp" => "udp",
+        "sctp" => "sctp",
+        _ => throw new FormatException($"\"{Shown.Short(text)}\" is not a valid protocol: use tcp, udp or sctp"),
+    };
+
+    private static PortRange ParseRange(string text) =>
+        PortRange.Parse(Shown.Short(text), Example) is var range && range.Count <= Most ? range
+        : throw new FormatException($"the range {text} has more than {Most} ports");
+}

@@ -1,0 +1,32 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>The key <c>pre_stop</c> of a service.</summary>
+internal static class ServicePreStop
+{
+    private const string Key = "pre_stop";
+
+    /// <summary>Hooks that the option cannot express give a warning and do not run, as in earlier versions.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> Labels(Section service)
+    {
+        var hooks = service.Items(Key).Select(item => service.Of(item, service.At(Key))).OfType<Section>().ToList();
+        if (hooks.Count == 0)
+            return [];
+        if (hooks is not [var hook] || hook.Entries.Any(entry => entry.Key != "command"))
+        {
+            service.Warning(Key, "has no effect: only one hook is supported, with no other key than command");
+            return [];
+        }
+        if (ServiceContainer.Words(hook, "command") is not { } words)
+        {
+            hook.Error("command is missing");
+            return [];
+        }
+        var quoted = words.Select(
+            word => $"\"{JsonEncodedText.Encode(word, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"");
+        return [KeyValuePair.Create(PodOptions.PreStop.Label, $"[{string.Join(',', quoted)}]")];
+    }
+}

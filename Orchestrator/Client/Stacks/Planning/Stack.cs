@@ -1,0 +1,57 @@
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>What the services of the files share.</summary>
+internal sealed class Stack
+{
+    public Stack(Section root, string name, StackReading reading, ServiceChoice services)
+    {
+        Marks = new StackMarks(name);
+        Reading = reading;
+        Services = services;
+        Networks = new StackNetworks(root, Marks);
+        Volumes = new StackVolumes(root, Marks);
+        Secrets = new StackContents(root, StackContents.Secrets, Marks, reading);
+        Configs = new StackContents(root, StackContents.Configs, Marks, reading);
+    }
+
+    public StackMarks Marks { get; }
+
+    public StackReading Reading { get; }
+
+    public ServiceChoice Services { get; }
+
+    public StackNetworks Networks { get; }
+
+    public StackVolumes Volumes { get; }
+
+    public StackContents Secrets { get; }
+
+    public StackContents Configs { get; }
+
+    /// <inheritdoc cref="ComposeInput.Builds"/>
+    public bool Builds { get; init; }
+
+    /// <inheritdoc cref="ComposeInput.Namespace"/>
+    public string Namespace { get; init; } = "";
+
+    /// <summary>By image name: services may share a build.</summary>
+    public Dictionary<string, PlannedBuild> BuiltImages { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>By host and path: the section of the service that has the route.</summary>
+    public Dictionary<string, string> RouteOwners { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>By host.</summary>
+    public Dictionary<string, TlsMode> TlsModes { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The keys of <see cref="StackPlan.ProjectPaths"/>, each with its form in the file.</summary>
+    public Dictionary<string, string> ProjectPaths { get; } = new(StringComparer.Ordinal);
+
+    /// <inheritdoc cref="StackPlan.LocalFolders"/>
+    public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
+}
+
+/// <summary>Where values come from that are not in the Compose files themselves.</summary>
+internal sealed record StackReading(SourceFiles Sources, ProjectVariables Variables);

@@ -1,0 +1,161 @@
+using System.Text;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>The secrets of the files, or the configs, and which of them services have.</summary>
+internal sealed class StackContents
+{
+    public const string Secrets = "secrets";
+    public const string Configs = "configs";
+
+    private readonly SortedDictionary<string, PlannedFile> _known = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _used = new(StringComparer.Ordinal);
+    private readonly string _kind;
+    private readonly StackReading _reading;
+
+    /// <param name="kind"><see cref="Secrets"/> or <see cref="Configs"/></param>
+    public StackContents(Section root, string kind, StackMarks marks, StackReading reading)
+    {
+        (_kind, _reading) = (kind, reading);
+        // The managers take no two names that differ in the size of letters only.
+        var keys = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (key, content) in root.Parts(kind))
+        {
+            var planned = _known[key] = Plan(key, content, marks);
+            if (!keys.TryAdd(planned.Name, key) && (planned.Request ?? _known[keys[planned.Name]].Request) is not null)
+                content.Error($"the name {Shown.Short(planned.Name)} is already used by {kind}.{keys[planned.Name]}: "
+                    + "rename one of the two, or remove the duplicate");
+        }
+    }
+
+    /// <summary>Those that the stack makes, and those of others that a service has. Each name is there once.</summary>
+    public ImmutableArray<PlannedFile> Wanted =>
+    [
+        .. _known.Where(pair => pair.Value.Request is not null || _used.Contains(pair.Key)).Select(pair => pair.Value)
+            .DistinctBy(file => file.Name),
+    ];
+
+    /// <summary>What a service has of them, by name.</summary>
+    public ImmutableArray<NamedFile> Of(Section service)
+    {
+        var references = new List<NamedFile>();
+        foreach (var item in service.Items(_kind))
+            if (item is YamlText text)
+                Add(references, Reference(text.Text, text.Place, service, null));
+            else if (service.Of(item, service.At(_kind)) is { } part)
+                Add(references, Reference(part.Text("source") ?? "", part.PlaceOf("source"), service, part));
+        foreach (var twice in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
+            service.Error(_kind, $"{twice.Count()} entries have the target {twice.Key}: give each a different target");
+        return [.. references.OrderBy(reference => reference.Name, StringComparer.Ordinal)];
+    }
+
+    /// <summary>Resolves a name in a label, and marks its object as used. An unknown name is kept.</summary>
+    public string NameInCluster(string key)
+    {
+        if (!_known.TryGetValue(key, out var content))
+            return key;
+        _used.Add(key);
+        return content.Name;
+    }
+
+    private static void Add(List<NamedFile> references, NamedFile? reference)
+    {
+        if (reference is not null)
+            references.Add(reference);
+    }
+
+    private NamedFile? Reference(string key, ComposePlace place, Section service, Section? options)
+    {
+        var (target, uid, gid) = (options?.Text("target"), options?.Text("uid"), options?.Text("gid"));
+        var mode = options is null ? null : FileBits.Of(options);
+        if (options?.Text("env") is { } variable)
+        {
+            if ((target ?? uid ?? gid) is not null || mode is not null)
+                options.Error("env", "cannot be combined with target, uid, gid or mode, which apply to a file");
+            target = PodNames.VariableTarget + variable;
+        }
+        options?.Close();
+        if (_known.TryGetValue(key, out var content))
+        {
+            _used.Add(key);
+            return new NamedFile(content.Name, new FileTargetDto
+            {
+                Name = target ?? key, Uid = uid ?? "0", Gid = gid ?? "0", Mode = mode ?? FileBits.ReadableByAll,
+            });
+        }
+        service.Error(_kind, $"\"{Shown.Short(key)}\" is not defined in the top-level \"{_kind}\" section. "
+            + Suggestions.DidYouMean(Shown.Short(key), _known.Keys), place);
+        return null;
+    }
+
+    private PlannedFile Plan(string key, Section content, StackMarks marks)
+    {
+        if (ExternalName.Of(content, key) is { } external)
+            return new PlannedFile(external, null, content.PlaceOf("external"));
+        var driver = _kind == Secrets && content.Text("driver") is { } name
+            ? new DriverDto { Name = name, Options = content.Map("driver_opts") }
+            : null;
+        var request = new TaskFileSpecDto
+        {
+            Name = content.Text("name") ?? marks.NameOf(key),
+            Labels = marks.Label(content.Map("labels")),
+            Data = Data(content, hasDriver: driver is not null),
+            Driver = driver,
+            Templating = content.Text("template_driver") is { } templating ? new DriverDto { Name = templating } : null,
+        };
+        if (driver is not null && request.Templating is not null)
+            content.Error("template_driver", "cannot be combined with driver: include the secret in a templated "
+                + "config or secret instead");
+        content.Close();
+        StackMarks.CheckFileName(request.Name, content);
+        return new PlannedFile(request.Name, request, content.Place);
+    }
+
+    private byte[] Data(Section content, bool hasDriver)
+    {
+        var file = content.Text("file");
+        var variable = content.Text("environment");
+        var text = content.Text("content");
+        var given = new[] { file, variable, text }.Count(source => source is not null) + (hasDriver ? 1 : 0);
+        if (given != 1)
+        {
+            content.Error((given == 0 ? "no content is specified" : "more than one content source is specified")
+                + ": set exactly one of file, environment, content or external: true");
+            return [];
+        }
+        if (hasDriver)
+            return [];
+        var data = file is not null ? ReadFile(content, file)
+            : (text ?? ValueOf(content, variable!)) is { } value ? Encoding.UTF8.GetBytes(value) : null;
+        var limit = _kind == Secrets ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
+        if (data?.Length >= limit)
+            content.Error($"the content is too large ({data.Length} bytes): it must be smaller than {limit} bytes");
+        else if (data?.Length == 0)
+            // The managers would refuse it, and take an update without data for one of the labels.
+            content.Error("the content is empty: at least one byte is required");
+        return data ?? [];
+    }
+
+    /// <returns>null when it is not set, which is said</returns>
+    private string? ValueOf(Section content, string variable)
+    {
+        var value = _reading.Variables.Find(variable);
+        if (value is null)
+            content.Error("environment", $"the variable {variable} is not set");
+        return value;
+    }
+
+    /// <returns>null when it cannot be read, which is said</returns>
+    private byte[]? ReadFile(Section content, string file)
+    {
+        var place = content.PlaceOf("file");
+        var path = _reading.Sources.FullPath(file, place.Source.Folder);
+        return _reading.Sources.Read(path, place, most: int.MaxValue);
+    }
+}
+
+/// <summary>A secret or a config as a file of a service's containers.</summary>
+/// <param name="Name">that it has in the cluster</param>
+internal sealed record NamedFile(string Name, FileTargetDto Target);

@@ -1,0 +1,36 @@
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>How the things of a stack are called, and the labels by which Docker's tools find them.</summary>
+internal sealed record StackMarks(string Stack)
+{
+    private const int LongestName = 63;
+    private const int LongestFileName = 64;
+
+    public string NameOf(string key) => $"{Stack}_{key}";
+
+    /// <summary>Services and networks are found by their names, as hosts are.</summary>
+    public static void CheckName(string name, Section thing)
+    {
+        if (!IsName(name, LongestName, "-_"))
+            thing.Error($"\"{Shown.Short(name)}\" is not a valid name: use at most {LongestName} characters "
+                + "(letters, digits, - and _), starting and ending with a letter or digit");
+    }
+
+    /// <summary>Of a secret or a config.</summary>
+    public static void CheckFileName(string name, Section thing)
+    {
+        if (!IsName(name, LongestFileName, "-_."))
+            thing.Error($"\"{Shown.Short(name)}\" is not a valid name: use at most {LongestFileName} characters "
+                + "(letters, digits, -, _ and dots), starting and ending with a letter or digit");
+    }
+
+    private static bool IsName(string name, int longest, string signs) => name.Length > 0 && name.Length <= longest
+        && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || signs.Contains(c, StringComparison.Ordinal));
+
+    public ImmutableSortedDictionary<string, string> Label(IEnumerable<KeyValuePair<string, string>>? own) =>
+        (own ?? []).ToImmutableSortedDictionary(StringComparer.Ordinal).SetItem(StackLabels.Namespace, Stack);
+}

@@ -1,0 +1,102 @@
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>The networks of the files, and which of them services are on.</summary>
+internal sealed class StackNetworks
+{
+    public const string Default = "default";
+
+    private const string Overlay = "overlay";
+    private const string Bridge = "bridge";
+
+    private readonly SortedDictionary<string, PlannedNetwork> _known = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, PlannedNetwork> _used = new(StringComparer.Ordinal);
+    private readonly ProblemList _problems;
+
+    public StackNetworks(Section root, StackMarks marks)
+    {
+        _problems = root.Problems;
+        foreach (var (key, network) in root.Parts("networks"))
+            _known[key] = Plan(key, network, marks);
+        _known.TryAdd(Default, Create(marks.NameOf(Default), marks, root.Place));
+    }
+
+    /// <summary>Two keys may stand for one network, which is there once.</summary>
+    public ImmutableArray<PlannedNetwork> Used => [.. _used.Values.DistinctBy(network => network.Name)];
+
+    /// <returns>its name in the cluster; null when there is none, which is said</returns>
+    public string? Use(string key, ComposePlace place, string path)
+    {
+        if (!_known.TryGetValue(key, out var network))
+        {
+            _problems.Error(place, $"{path}: network \"{Shown.Short(key)}\" is not defined in the top-level "
+                + "\"networks\" section. " + Suggestions.DidYouMean(Shown.Short(key), _known.Keys));
+            return null;
+        }
+        _used[key] = network;
+        return network.Name;
+    }
+
+    private static PlannedNetwork Create(string name, StackMarks marks, ComposePlace place) =>
+        new(name, new NetworkCreateDto { Name = name, Driver = Overlay, Labels = marks.Label(null) }, place);
+
+    private static PlannedNetwork Plan(string key, Section network, StackMarks marks)
+    {
+        if (ExternalName.Of(network, key) is { } external)
+            return new PlannedNetwork(external, null, network.PlaceOf("external"));
+        var name = network.Text("name") ?? marks.NameOf(key);
+        StackMarks.CheckName(name, network);
+        var driver = network.Text("driver") ?? Overlay;
+        var options = network.Map("driver_opts");
+        if (driver == Bridge)
+        {
+            network.Warning("driver", "bridge connects containers on one host only, so overlay is used instead. "
+                + "Remove this key");
+            network.Ignore("driver_opts", "these options apply to the bridge driver");
+            (driver, options) = (Overlay, null);
+        }
+        var request = new NetworkCreateDto
+        {
+            Name = name,
+            Driver = driver,
+            // Else each node's engine would have one of its own, and no service could be on it.
+            Scope = driver == Overlay ? null : "swarm",
+            Options = options,
+            Internal = network.Flag("internal") ?? false,
+            Attachable = network.Flag("attachable") ?? false,
+            EnableIpv4 = network.Flag("enable_ipv4"),
+            EnableIpv6 = network.Flag("enable_ipv6"),
+            Ipam = network.Part("ipam") is { } ipam ? Addresses(ipam) : null,
+            Labels = marks.Label(network.Map("labels")),
+        };
+        network.Close();
+        return new PlannedNetwork(name, request, network.Place);
+    }
+
+    private static IpamDto Addresses(Section ipam)
+    {
+        var pools = new List<IpamPoolDto>();
+        foreach (var item in ipam.Items("config"))
+        {
+            if (ipam.Of(item, ipam.At("config")) is not { } pool)
+                continue;
+            pools.Add(new IpamPoolDto
+            {
+                Subnet = pool.Text("subnet"),
+                IpRange = pool.Text("ip_range"),
+                Gateway = pool.Text("gateway"),
+                AuxiliaryAddresses = pool.Map("aux_addresses"),
+            });
+            pool.Close();
+        }
+        var addresses = new IpamDto
+        {
+            Driver = ipam.Text("driver"),
+            Options = ipam.Map("options"),
+            Config = pools.Count > 0 ? pools : null,
+        };
+        ipam.Close();
+        return addresses;
+    }
+}

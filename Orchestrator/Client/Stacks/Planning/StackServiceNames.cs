@@ -1,0 +1,66 @@
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>The service names that the files declare.</summary>
+internal static class StackServiceNames
+{
+    public static ImmutableArray<PlannedServiceName> Plan(
+        Section root, Stack stack, ImmutableArray<PlannedService> services)
+    {
+        var names = root.Parts("x-swarmnet-names").ToArray();
+        string[] defined = names.Length == 0 ? [] : [.. root.Part("services")?.Entries.Select(one => one.Key) ?? []];
+        return [.. names.Select(name => Plan(name.Key, name.Value, stack, services, defined))];
+    }
+
+    /// <param name="defined">the keys of all services, including those of inactive profiles</param>
+    private static PlannedServiceName Plan(
+        string key, Section name, Stack stack, ImmutableArray<PlannedService> services, string[] defined)
+    {
+        var networkKey = name.Text("network") ?? StackNetworks.Default;
+        var network = stack.Networks.Use(networkKey, name.PlaceOf("network"), name.At("network"));
+        var listed = name.Texts("services");
+        foreach (var item in listed)
+            if (!defined.Contains(item.Text))
+                name.Error("services", $"service \"{Shown.Short(item.Text)}\" is not defined. "
+                    + Suggestions.DidYouMean(Shown.Short(item.Text), defined), item.Place);
+            else if (network is not null && services.FirstOrDefault(service => service.Key == item.Text) is { } planned
+                && planned.Spec.TaskTemplate?.Networks?.Any(joined => joined.Target == network) != true)
+                name.Error("services", $"service \"{item.Text}\" is not on the network \"{networkKey}\": set "
+                    + "\"network\" to one of its networks", item.Place);
+        var spec = new ServiceNameSpecDto
+        {
+            Name = stack.Marks.NameOf(key),
+            DnsName = key,
+            Labels = stack.Marks.Label(name.Map("labels")),
+            Network = network ?? networkKey,
+            Services = [.. listed.Select(item => stack.Marks.NameOf(item.Text))],
+            Ports = [.. PortsOf(name)],
+            Headless = name.Flag("headless") ?? false,
+            PublishNotReady = name.Flag("publish_not_ready") ?? false,
+            BySource = name.Word("balance", "roundrobin", "source") == "source",
+            ExternalName = name.Text("external_name"),
+        };
+        name.Close();
+        if (ServiceNameRules.ProblemOf(spec) is { } problem)
+            name.Error(problem);
+        else if (spec is { Services: [], ExternalName: null or "" })
+            name.Error("leads nowhere: set \"services\" or \"external_name\"");
+        return new PlannedServiceName(spec, name.Place);
+    }
+
+    private static List<ServiceNamePortDto> PortsOf(Section name)
+    {
+        var ports = new List<ServiceNamePortDto>();
+        foreach (var item in name.Texts("ports"))
+            try
+            {
+                ports.Add(ServiceNamePortSyntax.Parse(item.Text));
+            }
+            catch (FormatException e)
+            {
+                name.Error("ports", e.Message, item.Place);
+            }
+        return ports;
+    }
+}

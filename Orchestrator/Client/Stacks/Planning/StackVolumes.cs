@@ -1,0 +1,67 @@
+using System.Globalization;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>The volumes of the files. Nodes make them when a task needs them.</summary>
+internal sealed class StackVolumes
+{
+    private readonly SortedDictionary<string, StackVolume> _known = new(StringComparer.Ordinal);
+    private readonly ProblemList _problems;
+
+    public StackVolumes(Section root, StackMarks marks)
+    {
+        _problems = root.Problems;
+        foreach (var (key, volume) in root.Parts("volumes"))
+            _known[key] = Plan(key, volume, marks);
+    }
+
+    /// <returns>null when there is none, which is said</returns>
+    public StackVolume? Find(string key, ComposePlace place, string path)
+    {
+        if (_known.TryGetValue(key, out var volume))
+            return volume;
+        _problems.Error(place, $"{path}: volume \"{Shown.Short(key)}\" is not defined in the top-level "
+            + "\"volumes\" section. " + (Suggestions.DidYouMean(Shown.Short(key), _known.Keys)
+                ?? $"Add it there ({Shown.Short(key)}:), or use ./{Shown.Short(key)} for a bind mount"));
+        return null;
+    }
+
+    private static StackVolume Plan(string key, Section volume, StackMarks marks)
+    {
+        if (ExternalName.Of(volume, key) is { } external)
+            return new StackVolume(external, new VolumeOptionsDto());
+        if (volume.Text("driver") == PodNames.ScratchDriver)
+            return Scratch(key, volume);
+        var (driver, options) = (volume.Text("driver"), volume.Map("driver_opts"));
+        var planned = new StackVolume(volume.Text("name") ?? marks.NameOf(key), new VolumeOptionsDto
+        {
+            Labels = marks.Label(volume.Map("labels")),
+            DriverConfig = driver is null && options is null
+                ? null : new DriverDto { Name = driver, Options = options },
+        });
+        volume.Close();
+        return planned;
+    }
+
+    /// <summary>It belongs to one task, so it needs neither the stack's prefix nor its labels.</summary>
+    private static StackVolume Scratch(string key, Section volume)
+    {
+        var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        var given = volume.Part("driver_opts");
+        if (given?.Word(PodNames.ScratchMedium, "disk", "memory") is { } medium)
+            options[PodNames.ScratchMedium] = medium;
+        if (given?.Bytes(PodNames.ScratchSize) is { } size)
+            options[PodNames.ScratchSize] = size.ToString(CultureInfo.InvariantCulture);
+        given?.Close();
+        volume.Close();
+        return new StackVolume(key, new VolumeOptionsDto
+        {
+            DriverConfig = new() { Name = PodNames.ScratchDriver, Options = options.Count > 0 ? options : null },
+        });
+    }
+}
+
+/// <param name="Name">that it has on the nodes</param>
+internal sealed record StackVolume(string Name, VolumeOptionsDto Options);

@@ -1,0 +1,160 @@
+using System.Text;
+
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>
+/// <c>NAME=value</c>, a line each: <c>.env</c> and what <c>env_file</c> names. Quotes hold spaces, <c>#</c> and line
+/// ends; within single ones only <c>\'</c> has a meaning.
+/// </summary>
+internal sealed class EnvironmentFile
+{
+    private const string Export = "export ";
+
+    private readonly string _text;
+    private readonly ComposeFile _file;
+    private readonly Func<string, string?> _outside;
+    private readonly ProblemList _problems;
+    private readonly bool _isRaw;
+    private readonly SortedDictionary<string, string?> _values = new(StringComparer.Ordinal);
+    private Action<string, ComposePlace>? _onRewritten;
+    private int _at;
+    private int _line = 1;
+
+    private EnvironmentFile(
+        string text, ComposeFile file, Func<string, string?> outside, ProblemList problems, bool isRaw) =>
+        (_text, _file, _outside, _problems, _isRaw) = (text.ReplaceLineEndings("\n"), file, outside, problems, isRaw);
+
+    /// <param name="outside">variables that win over those of the file within its values</param>
+    /// <param name="isRaw">all behind the sign is the value, quotes too</param>
+    /// <param name="onRewritten">called with the name of each variable whose value differs from its raw text</param>
+    /// <returns>null for a name without a value</returns>
+    public static IReadOnlyDictionary<string, string?> Read(
+        string text, ComposeFile file, Func<string, string?> outside, ProblemList problems, bool isRaw = false,
+        Action<string, ComposePlace>? onRewritten = null)
+    {
+        var reader = new EnvironmentFile(text, file, outside, problems, isRaw) { _onRewritten = onRewritten };
+        while (reader._at < reader._text.Length)
+            reader.ReadEntry();
+        return reader._values;
+    }
+
+    private void ReadEntry()
+    {
+        var place = new ComposePlace(_file, _line);
+        var line = RestOfLine();
+        var written = line.TrimStart();
+        if (written.Length == 0 || written[0] == '#')
+        {
+            Skip(line.Length + 1);
+            return;
+        }
+        var end = line.AsSpan().IndexOfAny('=', ':');
+        var name = (end < 0 ? line : line[..end]).Trim();
+        if (name.StartsWith(Export, StringComparison.Ordinal))
+            name = name[Export.Length..].TrimStart();
+        if (!IsName(name))
+        {
+            // Often it is a later line of a key or the like, which nobody else is to see.
+            _problems.Error(place, "the line does not start with a variable name: write NAME=value, and put "
+                + "multi-line values in quotes");
+            Skip(line.Length + 1);
+            return;
+        }
+        Skip(end < 0 ? line.Length : end + 1);
+        try
+        {
+            _values[name] = end < 0 ? null : ReadValue(place);
+            if (end >= 0 && line[end] == '=' && _values[name] != line[(end + 1)..])
+                _onRewritten?.Invoke(name, place);
+        }
+        catch (FormatException e)
+        {
+            _problems.Error(place, $"{name}: {e.Message}; text in single quotes is taken literally");
+        }
+        Skip(RestOfLine().Length + 1);
+    }
+
+    private static bool IsName(string text) =>
+        text.Length > 0 && text.All(c => char.IsLetterOrDigit(c) || c is '_' or '.' or '-' or '(' or ')' or '[' or ']');
+
+    private string ReadValue(ComposePlace place)
+    {
+        if (_isRaw)
+            return RestOfLine();
+        // Before the space at its start goes: that too makes a comment of what follows.
+        var comment = RestOfLine().IndexOf(" #", StringComparison.Ordinal);
+        var plain = comment < 0 ? RestOfLine() : RestOfLine()[..comment];
+        Skip(RestOfLine().Length - RestOfLine().TrimStart().Length);
+        var line = RestOfLine();
+        if (line is ['"' or '\'', ..] && ReadQuoted(line[0], out var length) is { } quoted)
+        {
+            Skip(length);
+            return line[0] == '\'' ? quoted.Replace("\\'", "'", StringComparison.Ordinal)
+                : Expand(Unescape(quoted), place);
+        }
+        return Expand(plain.Trim(), place);
+    }
+
+    /// <returns>null when more than a comment follows the closing quote: then the quotes are part of the text</returns>
+    private string? ReadQuoted(char quote, out int length)
+    {
+        var end = _at + 1;
+        while (end < _text.Length && _text[end] != quote)
+            end += _text[end] == '\\' && (quote == '"' || !EndsValue(end + 1)) ? 2 : 1;
+        length = end + 1 - _at;
+        if (end >= _text.Length)
+            throw new FormatException($"the quote {quote} is never closed");
+        return EndsValue(end) ? _text[(_at + 1)..end] : null;
+    }
+
+    /// <summary>At most a comment follows this position, so <c>'C:\'</c> ends with a backslash.</summary>
+    private bool EndsValue(int position)
+    {
+        var after = _text.AsSpan(Math.Min(position + 1, _text.Length));
+        var lineEnd = after.IndexOf('\n');
+        var rest = (lineEnd < 0 ? after : after[..lineEnd]).Trim();
+        return rest.IsEmpty || rest[0] == '#';
+    }
+
+    private static string Unescape(string text)
+    {
+        var result = new StringBuilder();
+        for (var i = 0; i < text.Length; i++)
+        {
+            if (text[i] != '\\' || i + 1 == text.Length)
+            {
+                result.Append(text[i]);
+                continue;
+            }
+            i++;
+            result.Append(text[i] switch
+            {
+                'n' => "\n",
+                'r' => "\r",
+                't' => "\t",
+                '$' => "$$",
+                '"' or '\\' => text[i].ToString(),
+                _ => $"\\{text[i]}",
+            });
+        }
+        return result.ToString();
+    }
+
+    private string Expand(string text, ComposePlace place) => VariableText.Expand(
+        text, name => _outside(name) ?? _values.GetValueOrDefault(name),
+        name => _problems.Warning(place, $"the variable {name} is not set, so an empty string is used"),
+        isLenient: true);
+
+    private string RestOfLine()
+    {
+        var end = _text.IndexOf('\n', Math.Min(_at, _text.Length));
+        return _text[Math.Min(_at, _text.Length)..(end < 0 ? _text.Length : end)];
+    }
+
+    private void Skip(int length)
+    {
+        var end = Math.Min(_at + length, _text.Length);
+        _line += _text.AsSpan(_at, end - _at).Count('\n');
+        _at = end;
+    }
+}

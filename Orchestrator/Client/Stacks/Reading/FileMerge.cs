@@ -1,0 +1,173 @@
+using System.Collections.Frozen;
+
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>
+/// How a later file changes an earlier one: maps are merged, lists are joined, anything else is replaced, and what
+/// means the same thing twice is there once.
+/// </summary>
+internal static class FileMerge
+{
+    public const string Service = "services.*";
+
+    private static readonly string[] Named = ["services", "networks", "volumes", "secrets", "configs"];
+
+    private static readonly FrozenDictionary<string, Func<YamlValue, YamlValue, string, YamlValue>> Rules =
+        new Dictionary<string, Func<YamlValue, YamlValue, string, YamlValue>>
+        {
+            ["services.*.build"] = Build,
+            ["services.*.build.args"] = Pairs,
+            ["services.*.build.labels"] = Pairs,
+            ["services.*.command"] = Replace,
+            ["services.*.entrypoint"] = Replace,
+            ["services.*.healthcheck.test"] = Replace,
+            ["services.*.logging"] = Logging,
+            ["services.*.environment"] = Pairs,
+            ["services.*.labels"] = Pairs,
+            ["services.*.annotations"] = Pairs,
+            ["services.*.sysctls"] = Pairs,
+            ["services.*.deploy.labels"] = Pairs,
+            ["networks.*.labels"] = Pairs,
+            ["volumes.*.labels"] = Pairs,
+            ["secrets.*.labels"] = Pairs,
+            ["configs.*.labels"] = Pairs,
+            ["services.*.networks"] = Names,
+            ["services.*.depends_on"] = Names,
+            ["services.*.ports"] = Keyed(PortKey),
+            ["services.*.volumes"] = Keyed(MountKey),
+            ["services.*.secrets"] = Files("/run/secrets"),
+            ["services.*.configs"] = Files("/"),
+            ["services.*.extra_hosts"] = Hosts,
+            ["services.*.dns"] = Lists,
+            ["services.*.dns_opt"] = Lists,
+            ["services.*.dns_search"] = Lists,
+            ["services.*.env_file"] = Lists,
+            ["services.*.label_file"] = Lists,
+            ["services.*.tmpfs"] = Lists,
+        }.ToFrozenDictionary();
+
+    public static YamlMap Merge(YamlMap below, YamlMap above, string path = "")
+    {
+        var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
+        foreach (var entry in below.Entries)
+            entries[entry.Key] = entry;
+        foreach (var entry in above.Entries)
+            if (entry.Value.Mark == YamlMark.Reset)
+                entries.Remove(entry.Key);
+            else if (entries.TryGetValue(entry.Key, out var before))
+                entries[entry.Key] = entry with { Value = Merge(before.Value, entry.Value, Below(path, entry.Key)) };
+            else
+                entries[entry.Key] = entry;
+        return new YamlMap([.. entries.Values], above.Place);
+    }
+
+    /// <summary>The path of a value: <c>services.*.image</c>.</summary>
+    public static string Below(string path, string key) =>
+        path.Length == 0 ? key : Named.Contains(path) ? $"{path}.*" : $"{path}.{key}";
+
+    private static YamlValue Merge(YamlValue below, YamlValue above, string path) => (below, above) switch
+    {
+        _ when above.Mark == YamlMark.Override || below.IsNull => above,
+        _ when above.IsNull => below,
+        _ when Rules.TryGetValue(path, out var rule) => rule(below, above, path),
+        (YamlMap first, YamlMap second) => Merge(first, second, path),
+        (YamlList, YamlList) => Lists(below, above, path),
+        _ => above,
+    };
+
+    private static YamlValue Replace(YamlValue below, YamlValue above, string path) => above;
+
+    private static YamlValue Build(YamlValue below, YamlValue above, string path) =>
+        ShortForms.Build(below) is YamlMap first && ShortForms.Build(above) is YamlMap second
+            ? Merge(first, second, path)
+            : above;
+
+    /// <summary>Options of one driver mean nothing to another.</summary>
+    private static YamlValue Logging(YamlValue below, YamlValue above, string path) =>
+        below is YamlMap first && above is YamlMap second
+            && Word(second, "driver") is var driver && (driver.Length == 0 || driver == Word(first, "driver"))
+            ? Merge(first, second, path)
+            : above;
+
+    /// <summary>A name without a value has a meaning too, so it replaces one with a value.</summary>
+    private static YamlValue Pairs(YamlValue below, YamlValue above, string path)
+    {
+        if (ShortForms.Pairs(below) is not { } first || ShortForms.Pairs(above) is not { } second)
+            return above;
+        var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
+        foreach (var entry in first.Entries.Concat(second.Entries))
+            if (entry.Value.Mark == YamlMark.Reset)
+                entries.Remove(entry.Key);
+            else
+                entries[entry.Key] = entry;
+        return new YamlMap([.. entries.Values], above.Place);
+    }
+
+    private static YamlValue Names(YamlValue below, YamlValue above, string path) =>
+        ShortForms.Names(below) is { } first && ShortForms.Names(above) is { } second
+            ? Merge(first, second, path)
+            : above;
+
+    private static YamlList Lists(YamlValue below, YamlValue above, string path) =>
+        Joined(below, above, item => item is YamlText text ? text.Text : null);
+
+    private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
+        (below, above, _) => Joined(below, above, keyOf);
+
+    /// <summary>
+    /// A later secret or config replaces one with the same source, as in <c>docker stack</c>, or with the same target,
+    /// as in Compose.
+    /// </summary>
+    /// <param name="folder">of relative targets</param>
+    private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (below, above, _) =>
+        Joined(Joined(below, above, SourceKey), above, item =>
+            (item is YamlMap map && Word(map, "target") is { Length: > 0 } own ? own : SourceKey(item)) is { } name
+                ? Path.Combine(folder, name)
+                : null);
+
+    private static YamlValue Hosts(YamlValue below, YamlValue above, string path) =>
+        below is YamlMap first && above is YamlMap second
+            ? Merge(first, second, path)
+            : Joined(ShortForms.Hosts(below), ShortForms.Hosts(above), item =>
+                (item as YamlText)?.Text.Replace('=', ':'));
+
+    /// <param name="keyOf">two items of one key mean the same thing; null: it is like no other</param>
+    private static YamlList Joined(YamlValue below, YamlValue above, Func<YamlValue, string?> keyOf)
+    {
+        var later = ShortForms.List(above).Items;
+        var keys = later.Select(keyOf).OfType<string>().ToHashSet(StringComparer.Ordinal);
+        var kept = ShortForms.List(below).Items.Where(item => keyOf(item) is not { } key || !keys.Contains(key));
+        return new YamlList([.. kept, .. later], above.Place);
+    }
+
+    private static string? PortKey(YamlValue port)
+    {
+        var parts = port switch
+        {
+            YamlText text => ShortPort.Of(text.Text),
+            YamlMap map => new ShortPort(
+                Word(map, "host_ip"), Word(map, "published"), Word(map, "target"), Word(map, "protocol")),
+            _ => default,
+        };
+        var protocol = string.IsNullOrEmpty(parts.Protocol) ? "tcp" : parts.Protocol;
+        return string.IsNullOrEmpty(parts.Published)
+            ? $"{parts.Target}/{protocol}"
+            : $"{parts.HostIp}:{parts.Published}:/{protocol}";
+    }
+
+    private static string? MountKey(YamlValue mount) => mount switch
+    {
+        YamlText text => ShortMount.Of(text.Text).Target.TrimEnd('/'),
+        YamlMap map => Word(map, "target").TrimEnd('/'),
+        _ => null,
+    };
+
+    private static string? SourceKey(YamlValue reference) => reference switch
+    {
+        YamlText text => text.Text,
+        YamlMap map => Word(map, "source"),
+        _ => null,
+    };
+
+    private static string Word(YamlMap map, string key) => map.Find(key) is YamlText text ? text.Text : "";
+}

@@ -1,0 +1,54 @@
+using Orchestrator.Client.Stacks.Planning;
+
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>
+/// Relative paths start from the folder of their own file. Where files become one, those that start from elsewhere than
+/// it does are written in full.
+/// </summary>
+/// <param name="folder">where the paths of that one file start; empty: nobody knows</param>
+internal sealed class FullPaths(string folder)
+{
+    private const string Mounts = "services.*.volumes";
+
+    private static readonly string[] Paths =
+    [
+        "services.*.env_file", "services.*.env_file.path", "services.*.label_file", "services.*.label_file.path",
+        $"{Mounts}.source", "secrets.*.file", "configs.*.file",
+    ];
+
+    public YamlMap Write(YamlMap model) => Write(model, "");
+
+    private YamlMap Write(YamlMap map, string path) => new(
+        [
+            .. map.Entries.Select(entry => entry with { Value = Write(entry.Value, FileMerge.Below(path, entry.Key)) }),
+        ],
+        map.Place) { Mark = map.Mark };
+
+    private YamlValue Write(YamlValue value, string path) => value switch
+    {
+        YamlText text when path == Mounts => Mount(text),
+        YamlText text when path is "services.*.build" or "services.*.build.context" =>
+            ServiceBuild.IsRemote(text.Text) ? text : text with { Text = Full(text.Text, text) },
+        YamlText text when path == "services.*.security_opt" && SecurityOptions.ProfilePath(text.Text) is { } file =>
+            text with { Text = text.Text[..^file.Length] + Full(file, text) },
+        YamlText text when Paths.Contains(path) => text with { Text = Full(text.Text, text) },
+        YamlList list => new YamlList([.. list.Items.Select(item => Write(item, path))], list.Place)
+        {
+            Mark = list.Mark,
+        },
+        // The source of others is the name of a volume.
+        YamlMap map when path != Mounts || map.Find("type") is YamlText { Text: "bind" } => Write(map, path),
+        _ => value,
+    };
+
+    private YamlText Mount(YamlText text) => ShortMount.Of(text.Text).Source is ['.', ..] source
+        ? text with { Text = Full(source, text) + text.Text[source.Length..] }
+        : text;
+
+    /// <summary>A variable that is not filled in may hold a full path.</summary>
+    private string Full(string path, YamlValue from) =>
+        path is [] or ['/' or '~' or '$', ..] || from.Place.Source.Folder == folder
+            ? path
+            : Path.GetFullPath(path, from.Place.Source.Folder);
+}

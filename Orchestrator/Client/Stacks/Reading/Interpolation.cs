@@ -1,0 +1,61 @@
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>Puts variables into all values of a file. Names stay as they are.</summary>
+internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList problems)
+{
+    /// <summary>Names of the values that the present one is in.</summary>
+    private readonly List<string> _path = [];
+
+    // An anchor brings a text to several places: what is wrong with it is said once.
+    private readonly HashSet<(ComposePlace, string)> _refused = [];
+
+    private long _weight;
+
+    public YamlMap Apply(YamlMap file) => new(
+        [.. file.Entries.Select(entry => IsUnread(entry.Key) ? entry : Apply(entry))], file.Place);
+
+    /// <summary>What people keep for themselves; where it is used by an anchor, its variables count there.</summary>
+    public static bool IsExtension(string key) => key.StartsWith("x-", StringComparison.Ordinal);
+
+    /// <summary>A top-level extension other than our own, which is an ordinary section.</summary>
+    public static bool IsUnread(string key) => IsExtension(key) && key != "x-swarmnet-names";
+
+    private YamlValue Apply(YamlValue value) => value switch
+    {
+        YamlText text => Apply(text),
+        YamlList list => new YamlList([.. list.Items.Select(Apply)], list.Place) { Mark = list.Mark },
+        YamlMap map => new YamlMap([.. map.Entries.Select(Apply)], map.Place) { Mark = map.Mark },
+        _ => value,
+    };
+
+    private YamlEntry Apply(YamlEntry entry)
+    {
+        _path.Add(entry.Key);
+        var value = Apply(entry.Value);
+        _path.RemoveAt(_path.Count - 1);
+        return entry with { Value = value };
+    }
+
+    private YamlText Apply(YamlText text)
+    {
+        if (!text.Text.Contains('$', StringComparison.Ordinal))
+            return text;
+        try
+        {
+            var expanded = VariableText.Expand(text.Text, valueOf, name => problems.Warning(text.Place,
+                $"the variable {name} is not set, so an empty string is used. Set a default with ${{{name}:-text}}"));
+            _weight += expanded.Length;
+            if (_weight > YamlReader.Heaviest)
+                throw problems.Fatal(
+                    text.Place, $"after interpolation, the file is larger than {YamlReader.Heaviest / 1_000_000} MB");
+            return text with { Text = expanded, IsQuoted = true };
+        }
+        catch (FormatException e)
+        {
+            // The text may be a password: its name has to do.
+            if (_refused.Add((text.Place, text.Text)))
+                problems.Error(text.Place, $"{string.Join('.', _path.Select(Shown.Short))}: {e.Message}");
+            return text;
+        }
+    }
+}

@@ -1,0 +1,180 @@
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>
+/// Some files as one: with their variables, later ones over earlier ones, and with what they include and extend.
+/// </summary>
+internal sealed class ProjectReader
+{
+    private const int LongestChain = 32;
+    private const int MostServices = 1000;
+    private const string Extends = "extends";
+
+    private readonly SourceFiles _sources;
+    private readonly ProblemList _problems;
+    private readonly ImmutableArray<string> _including;
+    private readonly Dictionary<string, YamlMap?> _extended = new(StringComparer.Ordinal);
+
+    private ProjectReader(
+        SourceFiles sources, ProblemList problems, ImmutableArray<string> including, ProjectVariables variables)
+    {
+        (_sources, _problems, _including, Variables) = (sources, problems, including, variables);
+    }
+
+    public ProjectVariables Variables { get; }
+
+    /// <exception cref="ComposeException">a file is not there, or no Compose file</exception>
+    public static YamlMap Read(
+        ImmutableArray<ComposeFile> files, SourceFiles sources, ProblemList problems, ProjectVariables variables) =>
+        new ProjectReader(sources, problems, [], variables).Read(files);
+
+    private YamlMap Read(ImmutableArray<ComposeFile> files)
+    {
+        YamlMap? model = null;
+        var included = new List<YamlMap>();
+        foreach (var file in files)
+        {
+            var next = ReadFile(file, new ComposePlace(file, 0)) ?? throw new ComposeException(_problems.All);
+            if (next.Find("include") is { } include)
+                included.AddRange(ShortForms.List(include).Items.Select(item => Include(item, file)).OfType<YamlMap>());
+            next = next.Without("include");
+            model = model is null ? next : FileMerge.Merge(model, next);
+        }
+        model = WithExtensions(model!);
+        return included.Aggregate(model, Join);
+    }
+
+    private YamlMap? ReadFile(ComposeFile file, ComposePlace named)
+    {
+        if (_sources.ReadText(file.Path, named) is not { } text)
+            return null;
+        var value = YamlReader.Read(text, file, _problems);
+        if (value is not YamlMap map)
+            throw _problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
+                + "a Compose file must be a map with a top-level \"services\" section");
+        return Variables.StayWritten ? map : new Interpolation(Variables.Find, _problems).Apply(map);
+    }
+
+    private YamlMap? Include(YamlValue value, ComposeFile by)
+    {
+        WarnOfUnknownKeys(value, "include", "path", "project_directory", "env_file");
+        var paths = value is YamlMap map ? map.Find("path") : value;
+        var files = Texts(paths).Select(path => _sources.FullPath(path, by.Folder)).ToImmutableArray();
+        if (files.IsEmpty)
+        {
+            _problems.Error(value.Place, "include requires a file path, such as - ./db/compose.yml");
+            return null;
+        }
+        if (files.FirstOrDefault(path => path == by.Path || _including.Contains(path)) is { } ring)
+            throw _problems.Fatal(value.Place, $"{ring} includes itself");
+        if (_including.Length >= LongestChain)
+            throw _problems.Fatal(value.Place, $"includes are nested more than {LongestChain} files deep");
+        var folder = value is YamlMap options && options.Find("project_directory") is YamlText given
+            ? _sources.FullPath(given.Text, by.Folder)
+            : Path.GetDirectoryName(files[0]) ?? "/";
+        var variables = Variables.Within(EnvironmentFiles(value, by, folder), value.Place, _sources, _problems);
+        return new ProjectReader(_sources, _problems, [.. _including, by.Path, .. files], variables)
+            .Read([.. files.Select(path => _sources.Describe(path, folder))]);
+    }
+
+    private ImmutableArray<string> EnvironmentFiles(YamlValue include, ComposeFile by, string folder) =>
+        include is YamlMap options && options.Find("env_file") is { } named
+            ? [.. Texts(named).Select(path => _sources.FullPath(path, by.Folder))]
+            : [Path.Join(folder, ProjectVariables.DefaultFile)];
+
+    private static IEnumerable<string> Texts(YamlValue? value) =>
+        value is null ? [] : ShortForms.List(value).Items.OfType<YamlText>().Select(text => text.Text);
+
+    /// <summary>Nothing of the including files is changed by others: that would be hard to find.</summary>
+    private YamlMap Join(YamlMap model, YamlMap included)
+    {
+        foreach (var section in included.Entries)
+        {
+            if (section.Value is not YamlMap others || Interpolation.IsUnread(section.Key))
+                continue;
+            var own = model.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Place);
+            var there = own.Entries.ToDictionary(entry => entry.Key, entry => entry.KeyPlace, StringComparer.Ordinal);
+            var added = new List<YamlEntry>();
+            foreach (var entry in others.Entries)
+                if (!there.TryGetValue(entry.Key, out var place))
+                    added.Add(entry);
+                else if (place != entry.KeyPlace)
+                    _problems.Error(place, $"{section.Key}.{entry.Key} is also defined in the included file "
+                        + $"{entry.KeyPlace}: rename one of the two, or override it in a later file of the same "
+                        + "include path list");
+            model = model.With(section.Key, new YamlMap([.. own.Entries, .. added], own.Place));
+        }
+        return model;
+    }
+
+    private YamlMap WithExtensions(YamlMap model)
+    {
+        if (model.Find("services") is not YamlMap services)
+            return model;
+        if (services.Entries.Length > MostServices)
+            throw _problems.Fatal(services.Place, $"there are more than {MostServices} services");
+        var entries = ImmutableArray.CreateBuilder<YamlEntry>(services.Entries.Length);
+        var weight = 0L;
+        foreach (var entry in services.Entries)
+        {
+            var value = entry.Value is YamlMap service ? Extended(service, services, 0) : entry.Value;
+            weight += value.Weight;
+            if (weight > YamlReader.Heaviest)
+                throw _problems.Fatal(entry.KeyPlace, "with extends resolved, the services are larger than "
+                    + $"{YamlReader.Heaviest / 1_000_000} MB");
+            entries.Add(entry with { Value = value });
+        }
+        return model.With("services", new YamlMap(entries.ToImmutable(), services.Place));
+    }
+
+    private YamlMap Extended(YamlMap service, YamlMap siblings, int depth)
+    {
+        if (service.Find(Extends) is not { } extends)
+            return service;
+        var own = service.Without(Extends);
+        if (depth > LongestChain)
+            throw _problems.Fatal(
+                extends.Place, $"the service extends itself, or extends is nested more than {LongestChain} deep");
+        WarnOfUnknownKeys(extends, Extends, "service", "file");
+        var name = extends is YamlMap map ? map.Find("service") : extends;
+        if (name is not YamlText { Text: var wanted })
+        {
+            _problems.Error(extends.Place, "extends requires a service name, as in extends: { service: base }");
+            return own;
+        }
+        if (extends is YamlMap options && options.Find("file") is YamlText file)
+        {
+            if (ExtendedFile(file) is not { } other)
+                return own;
+            siblings = other;
+        }
+        if (siblings.Find(wanted) is YamlMap found)
+            return FileMerge.Merge(Extended(found, siblings, depth + 1), own, FileMerge.Service);
+        _problems.Error(name.Place, $"cannot extend service {wanted}: it is not defined. "
+            + Suggestions.DidYouMean(Shown.Short(wanted), siblings.Entries.Select(entry => entry.Key)));
+        return own;
+    }
+
+    /// <summary>Not an error, because released versions deploy such files.</summary>
+    private void WarnOfUnknownKeys(YamlValue value, string path, params string[] known)
+    {
+        foreach (var entry in (value as YamlMap)?.Entries ?? [])
+            if (!known.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
+                _problems.Warning(entry.KeyPlace, $"{path}.{Shown.Short(entry.Key)}: has no effect: the valid keys "
+                    + $"are {string.Join(", ", known)}");
+    }
+
+    /// <returns>its services</returns>
+    private YamlMap? ExtendedFile(YamlText file)
+    {
+        var path = _sources.FullPath(file.Text, file.Place.Source.Folder);
+        if (!_extended.TryGetValue(path, out var services))
+        {
+            var folder = Path.GetDirectoryName(path) ?? "/";
+            var model = ReadFile(_sources.Describe(path, folder), file.Place);
+            _extended[path] = services = model?.Find("services") as YamlMap;
+            if (model is not null && services is null)
+                _problems.Error(file.Place, $"{path} has no services");
+        }
+        return services;
+    }
+}

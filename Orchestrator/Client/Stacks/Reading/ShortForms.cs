@@ -1,0 +1,98 @@
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>The short ways to write a map or a list, as the long ones.</summary>
+internal static class ShortForms
+{
+    /// <summary><c>[A=1, B]</c> as <c>{A: 1, B: null}</c>; null when it is neither a map nor a list of texts.</summary>
+    public static YamlMap? Pairs(YamlValue value) => ToMap(value, text =>
+    {
+        var sign = text.Text.IndexOf('=', StringComparison.Ordinal);
+        return sign < 0
+            ? new YamlEntry(text.Text, text.Place, YamlText.Null(text.Place))
+            : new YamlEntry(text.Text[..sign], text.Place, new YamlText(text.Text[(sign + 1)..], true, text.Place));
+    });
+
+    /// <summary><c>[a, b]</c> as <c>{a: null, b: null}</c>; null as <see cref="Pairs"/>.</summary>
+    public static YamlMap? Names(YamlValue value) =>
+        ToMap(value, text => new YamlEntry(text.Text, text.Place, YamlText.Null(text.Place)));
+
+    /// <summary>A <c>build</c> that is a string names only the context.</summary>
+    public static YamlValue Build(YamlValue value) =>
+        value is YamlText ? new YamlMap([new YamlEntry("context", value.Place, value)], value.Place) : value;
+
+    /// <summary>One value as a list of it.</summary>
+    public static YamlList List(YamlValue value) => value switch
+    {
+        YamlList list => list,
+        { IsNull: true } => new YamlList([], value.Place),
+        _ => new YamlList([value with { Mark = YamlMark.None }], value.Place) { Mark = value.Mark },
+    };
+
+    /// <summary><c>extra_hosts</c> as a list: <c>{db: [a, b]}</c> becomes <c>[db:a, db:b]</c>.</summary>
+    public static YamlList Hosts(YamlValue value) => value is not YamlMap map ? List(value) : new YamlList(
+        [
+            .. from entry in map.Entries
+               where entry.Value.Mark != YamlMark.Reset
+               from item in entry.Value is YamlList list ? list.Items : ImmutableArray.Create(entry.Value)
+               select item is YamlText text ? new YamlText($"{entry.Key}:{text.Text}", true, text.Place) : item,
+        ],
+        map.Place);
+
+    private static YamlMap? ToMap(YamlValue value, Func<YamlText, YamlEntry> toEntry)
+    {
+        if (value is not YamlList list)
+            return value as YamlMap;
+        if (!list.Items.All(item => item is YamlText))
+            return null;
+        // The last one of a name wins, in the place of the first.
+        var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
+        foreach (var entry in list.Items.Cast<YamlText>().Select(toEntry))
+            entries[entry.Key] = entry;
+        return new YamlMap([.. entries.Values], list.Place) { Mark = list.Mark };
+    }
+}
+
+/// <summary><c>[[HOST:]PUBLISHED:]TARGET[/PROTOCOL]</c>, taken apart and not looked at; absent parts are empty.
+/// </summary>
+internal readonly record struct ShortPort(string HostIp, string Published, string Target, string Protocol)
+{
+    public static ShortPort Of(string text)
+    {
+        var slash = text.IndexOf('/', StringComparison.Ordinal);
+        var (ports, protocol) = slash < 0 ? (text, "") : (text[..slash], text[(slash + 1)..]);
+        var (rest, target) = CutLast(ports);
+        var (host, published) = CutLast(rest);
+        return new ShortPort(host.Trim('[', ']'), published, target, protocol);
+    }
+
+    private static (string Before, string Last) CutLast(string text)
+    {
+        var colon = text.LastIndexOf(':');
+        return colon < 0 ? ("", text) : (text[..colon], text[(colon + 1)..]);
+    }
+}
+
+/// <summary><c>[SOURCE:]TARGET[:OPTION,…]</c>, taken apart and not looked at; absent parts are empty.</summary>
+internal readonly record struct ShortMount(string Source, string Target, string Options)
+{
+    public static ShortMount Of(string text)
+    {
+        var parts = text.Split(':', 3);
+        return parts switch
+        {
+            [var target] => new ShortMount("", target, ""),
+            [var target, var options] when target.StartsWith('/') && !options.StartsWith('/') && options.Length > 0 =>
+                new ShortMount("", target, options),
+            [var source, var target] => new ShortMount(source, target, ""),
+            _ => new ShortMount(parts[0], parts[1], parts[2]),
+        };
+    }
+}
+
+/// <summary><c>NAME:ADDRESS[,ADDRESS…]</c>, also with <c>=</c>; split but not validated.</summary>
+internal readonly record struct ShortHost(string Name, ImmutableArray<string> Addresses)
+{
+    public static ShortHost Of(string text) => text.Split([':', '='], 2) is [var name, var addresses]
+        ? new ShortHost(name, [.. addresses.Split(',').Select(address => address.Trim('[', ']', ' '))])
+        : new ShortHost(text, [""]);
+}

@@ -1,0 +1,117 @@
+using System.Text;
+
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>
+/// Puts variables into a text: <c>$NAME</c>, <c>${NAME}</c>, with <c>-</c>, <c>?</c> or <c>+</c> and a text behind the
+/// name for when it is not set (with <c>:</c> also when it is empty) or is; <c>$$</c> is a dollar, and so is
+/// a <c>$</c> that no name follows.
+/// </summary>
+internal sealed class VariableText
+{
+    private const int Deepest = 16;
+    private const int Longest = 1_000_000;
+
+    private readonly string _text;
+    private readonly Func<string, string?> _valueOf;
+    private readonly Action<string> _onUnset;
+    private readonly bool _isLenient;
+    private int _at;
+
+    private VariableText(string text, Func<string, string?> valueOf, Action<string> onUnset, bool isLenient) =>
+        (_text, _valueOf, _onUnset, _isLenient) = (text, valueOf, onUnset, isLenient);
+
+    /// <param name="onUnset">told the name of a variable that becomes nothing</param>
+    /// <param name="isLenient">as in files of variables, where a dollar often is part of a password: it stays when no
+    /// variable of that name is known</param>
+    /// <exception cref="FormatException">says what is wrong with the text, or missing</exception>
+    public static string Expand(
+        string text, Func<string, string?> valueOf, Action<string> onUnset, bool isLenient = false) =>
+        text.Contains('$', StringComparison.Ordinal)
+            ? new VariableText(text, valueOf, onUnset, isLenient).Read(isUsed: true, depth: 0)
+            : text;
+
+    private string Read(bool isUsed, int depth)
+    {
+        if (depth > Deepest)
+            throw new FormatException($"more than {Deepest} variables are nested in each other");
+        var result = new StringBuilder();
+        while (_at < _text.Length && (depth == 0 || _text[_at] != '}'))
+        {
+            var plain = _text.AsSpan(_at).IndexOfAny('$', depth == 0 ? '$' : '}');
+            var end = plain < 0 ? _text.Length : _at + plain;
+            result.Append(_text, _at, end - _at);
+            _at = end;
+            if (_at < _text.Length && _text[_at] == '$')
+                result.Append(ReadVariable(isUsed, depth));
+            if (result.Length > Longest)
+                throw new FormatException($"after interpolation, the value is longer than {Longest} characters");
+        }
+        return result.ToString();
+    }
+
+    private string ReadVariable(bool isUsed, int depth)
+    {
+        _at++;
+        if (Accept('$'))
+            return "$";
+        if (Accept('{'))
+            return ReadBraced(isUsed, depth);
+        var name = TakeName();
+        if (name.Length == 0)
+            return "$";
+        return _valueOf(name) ?? (_isLenient ? "$" + name : Unset(name, isUsed));
+    }
+
+    private string ReadBraced(bool isUsed, int depth)
+    {
+        var name = TakeName();
+        if (name.Length == 0)
+            throw new FormatException("${ must be followed by a variable name; write $$ for a literal $");
+        var value = _valueOf(name);
+        if (Accept('}'))
+            return value ?? Unset(name, isUsed);
+        if (Accept(':') && value?.Length == 0)
+            value = null;
+        var sign = _at < _text.Length ? _text[_at++] : '\0';
+        if (sign is not ('-' or '?' or '+'))
+            throw new FormatException(
+                $"${{{name} is not closed by a }}: write ${{{name}}}, or ${{{name}:-text}} with a default");
+        var other = Read(isUsed && (sign == '+') == value is not null, depth + 1);
+        if (!Accept('}'))
+            throw new FormatException($"${{{name}{sign} is not closed by a }}");
+        return sign switch
+        {
+            '+' => value is null ? "" : other,
+            '-' => value ?? other,
+            _ => value ?? (isUsed ? throw Missing(name, other) : ""),
+        };
+    }
+
+    private static FormatException Missing(string name, string why) => new(
+        $"the variable {name} is required{(why.Length > 0 ? $" ({why})" : "")}: set it in the environment or in .env");
+
+    private string Unset(string name, bool isUsed)
+    {
+        if (isUsed)
+            _onUnset(name);
+        return "";
+    }
+
+    private bool Accept(char wanted)
+    {
+        if (_at >= _text.Length || _text[_at] != wanted)
+            return false;
+        _at++;
+        return true;
+    }
+
+    private string TakeName()
+    {
+        var start = _at;
+        while (_at < _text.Length
+            && (char.IsAsciiLetter(_text[_at]) || _text[_at] == '_' || (_at > start && char.IsAsciiDigit(_text[_at]))))
+            _at++;
+        return _text[start.._at];
+    }
+}

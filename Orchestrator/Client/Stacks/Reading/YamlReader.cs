@@ -1,0 +1,228 @@
+using System.Text.RegularExpressions;
+using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
+
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>Makes values of a text, with anchors and merge keys in their places.</summary>
+internal sealed partial class YamlReader
+{
+    /// <summary>Bytes that a file may stand for: a few anchors of anchors would fill any memory.</summary>
+    public const long Heaviest = 8_000_000;
+
+    private const int Deepest = 64;
+    private const string MergeKey = "<<";
+
+    /// <summary>It looks like a space, and YAML takes it for a letter.</summary>
+    private const char HardSpace = '\u00a0';
+
+    private const string OfHardSpace =
+        "this line contains a non-breaking space, perhaps copied from a web page: replace it with a regular space";
+
+    private readonly string _text;
+    private readonly Parser _parser;
+    private readonly ComposeFile _file;
+    private readonly ProblemList _problems;
+    private readonly Dictionary<string, YamlValue> _anchors = new(StringComparer.Ordinal);
+    private bool _allowsRepeats;
+    private long _weight;
+    private Mark _last = Mark.Empty;
+
+    private YamlReader(string text, ComposeFile file, ProblemList problems) =>
+        (_text, _parser, _file, _problems) = (text, new Parser(new StringReader(text)), file, problems);
+
+    /// <exception cref="ComposeException">it is no YAML, or too much</exception>
+    public static YamlValue Read(string text, ComposeFile file, ProblemList problems) =>
+        Parse(new YamlReader(text, file, problems), reader => reader.ReadDocument());
+
+    /// <summary>Every document. A key may be repeated with the same scalar, as templates often do.</summary>
+    /// <exception cref="ComposeException">the text is invalid or too large</exception>
+    public static List<YamlValue> ReadAll(string text, ComposeFile file, ProblemList problems) =>
+        Parse(new YamlReader(text, file, problems) { _allowsRepeats = true }, reader => reader.ReadDocuments());
+
+    private static T Parse<T>(YamlReader reader, Func<YamlReader, T> read)
+    {
+        try
+        {
+            return read(reader);
+        }
+        catch (YamlException e) when (e.Message.Contains("extra spaces in first line", StringComparison.Ordinal)
+            && LeadingBlankLine().Replace(reader._text, "") is var text && text != reader._text)
+        {
+            // The scanner refuses this valid form, which Helm's nindent produces.
+            return Parse(new(text, reader._file, reader._problems) { _allowsRepeats = reader._allowsRepeats }, read);
+        }
+        catch (YamlException e)
+        {
+            throw reader.Unseen(e) ?? reader.NoYaml(e.Start, e.Message);
+        }
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException)
+        {
+            // So the parser answers signs that it knows and did not expect.
+            throw reader.NoYaml(reader._last, "unexpected character");
+        }
+    }
+
+    /// <summary>The spaces of the blank lines at the start of a block scalar.</summary>
+    [GeneratedRegex(@"(?<=\n)(?<=[:-] +[|>][+-]? *\r?\n(?: *\r?\n){0,8}) +(?=\r?\n)")]
+    private static partial Regex LeadingBlankLine();
+
+    private YamlValue ReadDocument()
+    {
+        Take();
+        if (Take() is StreamEnd)
+            return YamlText.Null(new ComposePlace(_file, 1));
+        var value = ReadValue(0);
+        Take();
+        var next = Take();
+        return next is StreamEnd ? value
+            : throw Refuse(next, "a second YAML document starts here: move it to a separate file");
+    }
+
+    private List<YamlValue> ReadDocuments()
+    {
+        var documents = new List<YamlValue>();
+        Take();
+        while (Take() is not StreamEnd)
+        {
+            documents.Add(ReadValue(0));
+            Take();
+            _anchors.Clear();
+        }
+        return documents;
+    }
+
+    private ComposeException NoYaml(Mark at, string why) => _problems.Fatal(PlaceOf(at),
+        $"invalid YAML: {why.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines");
+
+    /// <summary>What the eye takes for plain spaces, in the line that the parser names or the one before.</summary>
+    private ComposeException? Unseen(YamlException error)
+    {
+        var lines = _text.ReplaceLineEndings("\n").Split('\n');
+        // Of a tab it names the line where the map around it begins.
+        var isTab = error.Message.Contains("tab as indentation", StringComparison.Ordinal);
+        var last = isTab ? lines.Length : Math.Min(error.Start.Line, lines.Length);
+        for (var line = Math.Max(1, error.Start.Line - 1); line <= last; line++)
+        {
+            var text = lines[line - 1];
+            var indentation = text[..^text.TrimStart().Length];
+            var place = new ComposePlace(_file, (int)line);
+            if (indentation.Contains('\t', StringComparison.Ordinal))
+                return _problems.Fatal(place, "this line is indented with a tab: YAML allows only spaces");
+            if (!isTab && (indentation.Contains(HardSpace, StringComparison.Ordinal) || IsAfterColon(text)))
+                return _problems.Fatal(place, OfHardSpace);
+        }
+        return null;
+    }
+
+    private static bool IsAfterColon(string text) => text.Contains($":{HardSpace}", StringComparison.Ordinal);
+
+    private ParsingEvent Take()
+    {
+        var next = _parser.Consume<ParsingEvent>();
+        _last = next.End;
+        return next;
+    }
+
+    private YamlValue ReadValue(int depth)
+    {
+        var next = Take();
+        if (depth > Deepest)
+            throw Refuse(next, $"this value is nested more than {Deepest} levels deep");
+        if (next is AnchorAlias { Value.Value: var alias })
+            return Count(next, _anchors.GetValueOrDefault(alias)
+                ?? throw Refuse(next, $"alias *{alias} is used before anchor &{alias} is fully defined"));
+        var place = PlaceOf(next.Start);
+        var value = next switch
+        {
+            Scalar text when text.Value.Contains('\0', StringComparison.Ordinal) =>
+                throw Refuse(next, "the value contains a NUL byte"),
+            Scalar { Style: ScalarStyle.Plain, Value: var words } when words.StartsWith(HardSpace)
+                || IsAfterColon(words) => throw Refuse(next, OfHardSpace),
+            Scalar text => Count(next, ReadText(text, place)),
+            SequenceStart => ReadList(place, depth),
+            MappingStart => ReadMap(place, depth),
+            _ => throw Refuse(next, "invalid YAML: a value is missing here"),
+        };
+        var node = (NodeEvent)next;
+        value = Marked(value, node);
+        if (!node.Anchor.IsEmpty)
+            _anchors[node.Anchor.Value] = value;
+        return value;
+    }
+
+    private YamlText ReadText(Scalar text, ComposePlace place)
+    {
+        if (text.Style == ScalarStyle.Plain
+            && text.Value is ['“' or '”' or '„' or '‘' or '’', .., '“' or '”' or '‘' or '’'])
+            _problems.Warning(place, "typographic quotes become part of the value: to quote it, use straight "
+                + "quotes (\" or ')");
+        return new YamlText(text.Value, IsText(text), place);
+    }
+
+    private static bool IsText(Scalar text) =>
+        text.Style != ScalarStyle.Plain || (!text.Tag.IsEmpty && text.Tag.Value == "tag:yaml.org,2002:str");
+
+    private YamlValue Count(ParsingEvent at, YamlValue value)
+    {
+        _weight += value.Weight;
+        return _weight <= Heaviest ? value
+            : throw Refuse(at, $"with all aliases expanded, the file is larger than {Heaviest / 1_000_000} MB");
+    }
+
+    private YamlValue Marked(YamlValue value, NodeEvent node) => node.Tag.IsEmpty ? value : node.Tag.Value switch
+    {
+        "!reset" => YamlText.Null(value.Place) with { Mark = YamlMark.Reset },
+        "!override" => value with { Mark = YamlMark.Override },
+        ['!', _, ..] other => throw Refuse(node, $"unknown tag {other}: only !reset and !override are supported"),
+        _ => value,
+    };
+
+    private YamlList ReadList(ComposePlace place, int depth)
+    {
+        var items = ImmutableArray.CreateBuilder<YamlValue>();
+        while (!Ends<SequenceEnd>())
+            items.Add(ReadValue(depth + 1));
+        return new YamlList(items.ToImmutable(), place);
+    }
+
+    private YamlMap ReadMap(ComposePlace place, int depth)
+    {
+        var own = new Dictionary<string, YamlEntry>(StringComparer.Ordinal);
+        var entries = ImmutableArray.CreateBuilder<YamlEntry>();
+        var merged = new List<YamlMap>();
+        while (!Ends<MappingEnd>())
+        {
+            if (ReadValue(depth + 1) is not YamlText key)
+                throw _problems.Fatal(place, "a list or a map cannot be used as a key");
+            var value = ReadValue(depth + 1);
+            var added = new YamlEntry(key.Text, key.Place, value);
+            if (key is { Text: MergeKey, IsQuoted: false })
+                merged.AddRange(Sources(value));
+            else if (own.TryAdd(key.Text, added))
+                entries.Add(added);
+            else if (!(_allowsRepeats && value is YamlText { Text: var text }
+                && text == (own[key.Text].Value as YamlText)?.Text))
+                _problems.Error(
+                    key.Place, $"duplicate key {key.Text}: first defined on line {own[key.Text].KeyPlace.Line}");
+        }
+        foreach (var entry in merged.SelectMany(source => source.Entries))
+            if (own.TryAdd(entry.Key, entry))
+                entries.Add(entry);
+        return new YamlMap(entries.ToImmutable(), place);
+    }
+
+    private IEnumerable<YamlMap> Sources(YamlValue merged) => merged switch
+    {
+        YamlMap one => [one],
+        YamlList list when list.Items.All(item => item is YamlMap) => list.Items.Cast<YamlMap>(),
+        _ => throw _problems.Fatal(merged.Place, "<< requires a map or a list of maps, as in <<: *defaults"),
+    };
+
+    private bool Ends<TEnd>()
+        where TEnd : ParsingEvent => _parser.TryConsume<TEnd>(out _);
+
+    private ComposeException Refuse(ParsingEvent at, string text) => _problems.Fatal(PlaceOf(at.Start), text);
+
+    private ComposePlace PlaceOf(Mark mark) => new(_file, (int)Math.Max(1, mark.Line));
+}

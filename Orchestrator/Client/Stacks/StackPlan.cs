@@ -1,0 +1,61 @@
+namespace Orchestrator.Client.Stacks;
+
+/// <summary>What the cluster is asked to have, as requests of its API.</summary>
+public sealed record StackPlan
+{
+    public required string Name { get; init; }
+
+    /// <summary>Each after those that it waits for.</summary>
+    public required ImmutableArray<PlannedService> Services { get; init; }
+
+    /// <summary>Only those that a service is on.</summary>
+    public required ImmutableArray<PlannedNetwork> Networks { get; init; }
+
+    public required ImmutableArray<PlannedFile> Secrets { get; init; }
+
+    public required ImmutableArray<PlannedFile> Configs { get; init; }
+
+    public ImmutableArray<PlannedServiceName> ServiceNames { get; init; } = [];
+
+    public bool IsFromManifests { get; init; }
+
+    /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
+    public ImmutableArray<string> LocalFolders { get; init; } = [];
+
+    /// <summary>The project folder: that of the first Compose file.</summary>
+    public string Folder { get; init; } = "/";
+
+    /// <summary>Host paths that are relative or inside the project folder, each with its relative form.</summary>
+    public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
+        ImmutableSortedDictionary<string, string>.Empty;
+
+    public required ImmutableArray<ComposeProblem> Warnings { get; init; }
+}
+
+/// <param name="Key">its name in the file</param>
+/// <param name="Spec">names its secrets and configs; their ids are known when they are there</param>
+public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlace Place)
+{
+    /// <summary>Null unless the image is to be built.</summary>
+    public PlannedBuild? Build { get; init; }
+
+    /// <summary>If the spec has no number of replicas, the present one is raised to this.</summary>
+    public ulong? MinReplicas { get; init; }
+}
+
+/// <param name="Image"><c>name:tag</c></param>
+/// <param name="Arguments">of <c>docker build</c></param>
+public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments);
+
+/// <param name="Request">null: others made it, and it must be there</param>
+public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, ComposePlace Place)
+{
+    /// <summary>It belongs to no stack: it is created if it is missing, and otherwise used as it is.</summary>
+    public bool IsCommon { get; init; }
+}
+
+public sealed record PlannedServiceName(ServiceNameSpecDto Spec, ComposePlace Place);
+
+/// <summary>A secret or a config.</summary>
+/// <param name="Request">null: others made it, and it must be there</param>
+public sealed record PlannedFile(string Name, TaskFileSpecDto? Request, ComposePlace Place);

@@ -1,0 +1,93 @@
+using Orchestrator.Client.Stacks.Planning;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Stacks;
+
+/// <summary>Compose files to requests of the API. Nothing is asked of the cluster, and nothing is changed.</summary>
+public static class StackPlanner
+{
+    private const string ProfilesVariable = "COMPOSE_PROFILES";
+    private const string NameVariable = "COMPOSE_PROJECT_NAME";
+
+    /// <exception cref="ComposeException">all that has to be put right first</exception>
+    public static StackPlan Plan(ComposeInput input)
+    {
+        var problems = new ProblemList();
+        var files = StackFiles.Of(input, problems, variablesStay: false);
+        var plan = Plan(new Section(files.Read(), "", problems), input, files.Reading);
+        return problems.HasErrors ? throw new ComposeException(problems.All) : plan with { Warnings = problems.All };
+    }
+
+    /// <summary>The files as one that means the same, with what they include and extend.</summary>
+    /// <param name="variablesStay">they are not filled in</param>
+    /// <exception cref="ComposeException">as <see cref="Plan(ComposeInput)"/></exception>
+    public static string Merge(ComposeInput input, bool variablesStay)
+    {
+        var problems = new ProblemList();
+        var files = StackFiles.Of(input, problems, variablesStay);
+        var merged = files.Read();
+        // People keep it in the present folder or beside the first file, and where these are one, relative paths may
+        // stay.
+        var folder = files.Files[0].Folder == input.Folder ? input.Folder : "";
+        return problems.HasErrors ? throw new ComposeException(problems.All)
+            : YamlWriter.Write(new FullPaths(folder).Write(merged), dollarsAreText: !variablesStay);
+    }
+
+    private static StackPlan Plan(Section root, ComposeInput input, StackReading reading)
+    {
+        root.Text("version");
+        root.Text("name");
+        root.Ignore("models", "run the model as a service instead");
+        var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
+        var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
+        var stack = new Stack(root, input.Name, reading, services)
+        {
+            Builds = input.Builds, Namespace = input.Namespace,
+        };
+        root.Close();
+        ImmutableArray<PlannedService> planned =
+            [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];
+        var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
+        return new StackPlan
+        {
+            Name = input.Name,
+            Services = planned,
+            // Before the networks: a name may be the only user of one.
+            ServiceNames = StackServiceNames.Plan(root, stack, planned),
+            Networks = stack.Networks.Used,
+            Secrets = stack.Secrets.Wanted,
+            Configs = stack.Configs.Wanted,
+            LocalFolders = [.. stack.LocalFolders],
+            Folder = folder,
+            ProjectPaths = stack.ProjectPaths.ToImmutableSortedDictionary(
+                path => path.Key, path => path.Value is ['~', ..] ? path.Value : Relative(path.Key, folder),
+                StringComparer.Ordinal),
+            Warnings = [],
+        };
+    }
+
+    private static string Relative(string path, string folder) =>
+        $"./{Path.GetRelativePath(folder, path).TrimEnd('/')}";
+
+    /// <summary>The files that are named, before they are read.</summary>
+    private sealed record StackFiles(ImmutableArray<ComposeFile> Files, StackReading Reading, ProblemList Problems)
+    {
+        public static StackFiles Of(ComposeInput input, ProblemList problems, bool variablesStay)
+        {
+            var sources = new SourceFiles(input, problems);
+            var paths = input.Files.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
+            var folder = paths.IsEmpty ? input.Folder : Path.GetDirectoryName(paths[0]) ?? "/";
+            var given = new ComposePlace(sources.Describe(folder, folder), 0);
+            if (paths.IsEmpty)
+                throw problems.Fatal(given, "no Compose file is specified");
+            var named = new Dictionary<string, string?> { [NameVariable] = input.Name };
+            var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }
+                .Within([Path.Join(folder, ProjectVariables.DefaultFile)], given, sources, problems);
+            return new StackFiles(
+                [.. paths.Select(path => sources.Describe(path, folder))], new StackReading(sources, variables),
+                problems);
+        }
+
+        public YamlMap Read() => ProjectReader.Read(Files, Reading.Sources, Problems, Reading.Variables);
+    }
+}

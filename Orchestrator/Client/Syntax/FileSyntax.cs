@@ -1,0 +1,65 @@
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Syntax;
+
+/// <summary>How the tasks of a service get a secret or config.</summary>
+public static class FileSyntax
+{
+    /// <summary><c>db_password</c>, or <c>source=db_password,target=password,uid=0,gid=0,mode=0440,follow=false</c>.
+    /// <c>source=db_password,env=PASSWORD</c> is a variable.
+    /// </summary>
+    /// <exception cref="FormatException">says what is wrong with the text</exception>
+    public static T Parse<T>(string text) where T : class, INamedFile, new()
+    {
+        // Nothing is left out: in an update that would mean that it is as it was.
+        var target = new FileTargetDto { Uid = "0", Gid = "0", Mode = MountSyntax.ParseMode("mode", "0444") };
+        var file = new T { File = target, Follow = true };
+        if (text.Contains('=', StringComparison.Ordinal))
+            foreach (var (key, value) in Checked(CsvFields.ParsePairs(text)))
+                Apply(file, target, key, value);
+        else
+            file.Name = text;
+        if (string.IsNullOrEmpty(file.Name))
+            throw new FormatException("source is missing: write it like my_file, or source=my_file,target=NAME");
+        target.Name ??= file.Name;
+        return file;
+    }
+
+    private static IReadOnlyList<KeyValuePair<string, string?>> Checked(
+        IReadOnlyList<KeyValuePair<string, string?>> pairs) =>
+        pairs.Any(pair => pair.Key == "env")
+        && pairs.FirstOrDefault(pair => pair.Key is "target" or "uid" or "gid" or "mode").Key is { } key
+            ? throw new FormatException($"{key} applies to a file, and cannot be combined with env")
+            : pairs;
+
+    private static void Apply(INamedFile file, FileTargetDto target, string key, string? value)
+    {
+        switch (key)
+        {
+            case "source" or "src":
+                file.Name = CsvFields.Required(key, value);
+                return;
+            case "target":
+                target.Name = CsvFields.Required(key, value);
+                return;
+            case "env":
+                target.Name = PodNames.VariableTarget + CsvFields.Required(key, value);
+                return;
+            case "uid":
+                target.Uid = CsvFields.Required(key, value);
+                return;
+            case "gid":
+                target.Gid = CsvFields.Required(key, value);
+                return;
+            case "mode":
+                target.Mode = MountSyntax.ParseMode(key, CsvFields.Required(key, value));
+                return;
+            case "follow":
+                file.Follow = CsvFields.ParseBool(key, value);
+                return;
+            default:
+                throw new FormatException(
+                    $"unknown key \"{key}\": valid keys are source, target, uid, gid, mode, follow, env");
+        }
+    }
+}

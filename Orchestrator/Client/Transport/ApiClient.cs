@@ -1,0 +1,263 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.WebSockets;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Orchestrator.Client.Transport;
+
+/// <summary>
+/// The HTTP transport to one daemon. Commands call the typed extension methods of each resource's client instead.
+/// Every failure is a <see cref="CliException"/>.
+/// </summary>
+public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposable
+{
+    internal const int MaxBody = 256 * 1024 * 1024;
+
+    private const string RegistryHeader = "X-Registry-Auth";
+
+    /// <summary>A random key only guards against caching proxies, and the daemon is reached without one.</summary>
+    private const string WebSocketKey = "c3dhcm1uZXQtd2Vic29jaw==";
+
+    private readonly Lazy<HttpMessageInvoker> _http = new(() => ApiConnection.Open(address));
+
+    private HttpMessageInvoker Http => _http.Value;
+
+    /// <summary>For one request, its answer included; a join may use it up.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
+
+    public Task<T> GetAsync<T>(string path, Func<JsonTypeInfo<T>> contract, CancellationToken ct) =>
+        GetAsync(path, null, contract, ct);
+
+    /// <param name="registryAuth">credentials for a registry; null: none</param>
+    public async Task<T> GetAsync<T>(
+        string path, string? registryAuth, Func<JsonTypeInfo<T>> contract, CancellationToken ct)
+    {
+        var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
+        if (registryAuth is not null)
+            request.Headers.Add(RegistryHeader, registryAuth);
+        // A short command spends most of its time loading the HTTP client and the contract's metadata: side by side.
+        var answer = SendAsync(request, ct);
+        var type = contract();
+        return Read(await answer, type);
+    }
+
+    /// <returns>the body, and the value of one header if the response has it</returns>
+    public async Task<(JsonNode Json, string? Header)> GetWithHeaderAsync(
+        string path, string header, CancellationToken ct)
+    {
+        using var timeout = new Deadline(Timeout, clock, ct);
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
+        return await GuardAsync(token => OnThreadAsync(() => Fetch(token), token), timeout.Token, ct);
+
+        (JsonNode, string?) Fetch(CancellationToken token)
+        {
+            using var response = Http.Send(request, token);
+            var body = response.IsSuccessStatusCode ? ReadBody(response, token) : throw Refusal(response, token);
+            try
+            {
+                return (JsonNode.Parse(body.Span) ?? throw new JsonException("null"),
+                    response.Headers.TryGetValues(header, out var values) ? string.Join(',', values) : null);
+            }
+            catch (JsonException e)
+            {
+                throw NotUnderstood(e);
+            }
+        }
+    }
+
+    public async Task<ApiDocument<T>> GetDocumentAsync<T>(
+        string path, Func<JsonTypeInfo<T>> contract, CancellationToken ct)
+    {
+        var response = SendAsync(new HttpRequestMessage(HttpMethod.Get, Url(path)), ct);
+        var type = contract();
+        var body = await response;
+        try
+        {
+            return new(JsonNode.Parse(body.Span) ?? throw new JsonException("null"), type);
+        }
+        catch (JsonException e)
+        {
+            throw NotUnderstood(e);
+        }
+    }
+
+    public async Task PostAsync(string path, ApiBody? body, CancellationToken ct) =>
+        await SendPostAsync(path, body, ct);
+
+    public async Task<T> PostAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct) =>
+        Read(await SendPostAsync(path, body, ct), type);
+
+    /// <returns>null if the response has no body</returns>
+    public async Task<T?> PostOptionalAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken ct)
+        where T : class =>
+        await SendPostAsync(path, body: null, ct) is { IsEmpty: false } response ? Read(response, type) : null;
+
+    public async Task DeleteAsync(string path, CancellationToken ct) =>
+        await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), ct);
+
+    /// <summary>An answer without an end: only its head is subject to the timeout.</summary>
+    public async Task<Stream> StreamAsync(string path, CancellationToken ct)
+    {
+        using var timeout = new Deadline(Timeout, clock, ct);
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
+        request.Options.Set(FailoverHandler.IsStream, true);
+        var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
+        if (response.IsSuccessStatusCode)
+            return await response.Content.ReadAsStreamAsync(ct);
+        throw await GuardAsync(token => OnThreadAsync(() => Refusal(response, token), token), timeout.Token, ct);
+    }
+
+    /// <summary>The answer's bytes go to the target as they come.</summary>
+    public async Task DownloadAsync(string path, ApiBody body, Stream target, CancellationToken ct)
+    {
+        using var timeout = new Deadline(Timeout, clock, ct);
+        await GuardAsync(
+            async token =>
+            {
+                using var response = await Http.SendAsync(Post(path, body), token);
+                if (!response.IsSuccessStatusCode)
+                    throw await OnThreadAsync(() => Refusal(response, token), token);
+                await response.Content.CopyToAsync(target, token);
+                return true;
+            },
+            timeout.Token,
+            ct);
+    }
+
+    public async Task<T> UploadAsync<T>(string path, HttpContent body, JsonTypeInfo<T> type, CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = body };
+        // A refusal during the upload would only show as a broken connection.
+        request.Headers.ExpectContinue = true;
+        return Read(await SendAsync(request, ct), type);
+    }
+
+    /// <summary>Only the handshake is subject to the timeout. The framework's own would hide error messages.</summary>
+    public async Task<WebSocket> OpenWebSocketAsync(string path, string protocol, CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url(path))
+        {
+            Headers =
+            {
+                { "Connection", "Upgrade" }, { "Upgrade", "websocket" }, { "Sec-WebSocket-Version", "13" },
+                { "Sec-WebSocket-Protocol", protocol }, { "Sec-WebSocket-Key", WebSocketKey },
+            },
+        };
+        request.Options.Set(FailoverHandler.IsStream, true);
+        using var timeout = new Deadline(Timeout, clock, ct);
+        var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
+        if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
+            throw await GuardAsync(token => OnThreadAsync(() => Refusal(response, token), token), timeout.Token, ct);
+        return WebSocket.CreateFromStream(
+            await response.Content.ReadAsStreamAsync(ct), isServer: false, protocol, keepAliveInterval: TimeSpan.Zero);
+    }
+
+    private Uri Url(string path) =>
+        new($"http://{address.Authority}{(address.Namespace is { } name ? $"/ns/{name}" : "")}{path}");
+
+    private Task<ReadOnlyMemory<byte>> SendPostAsync(string path, ApiBody? body, CancellationToken ct) =>
+        SendAsync(Post(path, body), ct);
+
+    private HttpRequestMessage Post(string path, ApiBody? body)
+    {
+        var request =
+            new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = new ByteArrayContent(body?.Json ?? []) };
+        if (body is not null)
+            request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        if (body?.RegistryAuth is { } auth)
+            request.Headers.Add(RegistryHeader, auth);
+        return request;
+    }
+
+    /// <summary>
+    /// On a thread that may wait: the HTTP client's synchronous way loads less, and loading is most of a short command.
+    /// </summary>
+    private async Task<ReadOnlyMemory<byte>> SendAsync(HttpRequestMessage request, CancellationToken ct)
+    {
+        using var timeout = new Deadline(Timeout, clock, ct);
+        return await GuardAsync(token => OnThreadAsync(() => Send(request, token), token), timeout.Token, ct);
+    }
+
+    /// <summary>A body that does not come holds its thread, and the command does not wait for it.</summary>
+    private static Task<T> OnThreadAsync<T>(Func<T> work, CancellationToken ct) => Task.Run(work, ct).WaitAsync(ct);
+
+    private ReadOnlyMemory<byte> Send(HttpRequestMessage request, CancellationToken ct)
+    {
+        using var response = Http.Send(request, ct);
+        return response.IsSuccessStatusCode ? ReadBody(response, ct) : throw Refusal(response, ct);
+    }
+
+    private CliException Refusal(HttpResponseMessage response, CancellationToken ct)
+    {
+        var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}", address.Target);
+        return address.Namespace is not null && LegacyErrors.IsUnknownRoute(error)
+            ? ApiErrors.NoNamespaces(address)
+            : error;
+    }
+
+    private async Task<T> GuardAsync<T>(
+        Func<CancellationToken, Task<T>> work, CancellationToken deadline, CancellationToken caller)
+    {
+        try
+        {
+            return await work(deadline);
+        }
+        catch (Exception e) when (Explain(e, caller) is { } plain)
+        {
+            throw plain;
+        }
+    }
+
+    /// <returns>null: none of the client's</returns>
+    private CliException? Explain(Exception error, CancellationToken caller) => error switch
+    {
+        OperationCanceledException { InnerException: TimeoutException } => ApiConnection.NotAccepting(address),
+        OperationCanceledException when !caller.IsCancellationRequested => ApiConnection.Explain(
+            address, new TimeoutException($"the daemon did not respond within {Timeout.TotalSeconds:0} seconds")),
+        HttpRequestException or IOException => ApiConnection.Explain(address, error),
+        _ => null,
+    };
+
+    private static ReadOnlyMemory<byte> ReadBody(HttpResponseMessage response, CancellationToken ct)
+    {
+        using var stream = response.Content.ReadAsStream(ct);
+        var buffer = new byte[16 * 1024];
+        var length = 0;
+        while (stream.Read(buffer.AsSpan(length)) is var count and > 0)
+        {
+            length += count;
+            if (length > MaxBody)
+                throw new CliException(ExitCode.Failed, $"the response is larger than {MaxBody >> 20} MiB", null,
+                    "Narrow the request with --filter.");
+            if (length == buffer.Length)
+                Array.Resize(ref buffer, buffer.Length * 2);
+        }
+        return buffer.AsMemory(0, length);
+    }
+
+    private T Read<T>(ReadOnlyMemory<byte> body, JsonTypeInfo<T> type)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(body.Span, type) ?? throw new JsonException("null");
+        }
+        catch (JsonException e)
+        {
+            throw NotUnderstood(e);
+        }
+    }
+
+    private CliException NotUnderstood(JsonException error) => new(
+        ExitCode.Failed,
+        "cannot parse the daemon's response",
+        $"at {address}: {error.Message}",
+        "Check that this is a swarmnet daemon of a compatible version: swarmnet version");
+
+    public void Dispose()
+    {
+        if (_http.IsValueCreated)
+            Http.Dispose();
+    }
+}

@@ -1,0 +1,93 @@
+using System.Net;
+using System.Text.Json;
+
+namespace Orchestrator.Client.Transport;
+
+/// <summary>Maps an error response to an exit code and a hint, by its status and error code.</summary>
+internal static class ApiErrors
+{
+    private const string ForceLeave = "To leave anyway: swarmnet leave --force";
+
+    /// <param name="target">null unless the request went over TLS</param>
+    public static CliException From(
+        HttpStatusCode status, ReadOnlySpan<byte> body, string where, TlsTarget? target = null)
+    {
+        var error = Parse(body);
+        var message = error?.Message?.Trim() is { Length: > 0 } text
+            ? text
+            : $"the daemon returned status {(int)status} without an error message";
+        var code = error?.Code ?? LegacyErrors.CodeOf((int)status, message);
+        return new CliException(ExitCodeOf(status, code), message, where, RemoteHintOf(code, target) ?? HintOf(code))
+        {
+            Status = (int)status,
+            Code = code,
+            IsTransient = (int)status is 429 or (>= 500 and not 501),
+            ConflictsWith = error?.Code is null ? LegacyErrors.PossibleNames(message) : error.ConflictsWith ?? [],
+        };
+    }
+
+    /// <summary>Has no status, so that no command takes it for a missing object.</summary>
+    public static CliException NoNamespaces(ApiAddress address) => new(
+        ExitCode.Failed,
+        $"the daemon is too old for namespaces or for this command (namespace: {address.Namespace})",
+        $"at {address}",
+        $"Upgrade the daemon, or run the command without --namespace and {GlobalOptions.NamespaceVariable}.");
+
+    private static ErrorDto? Parse(ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(body, WireJson.Default.ErrorDto);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static int ExitCodeOf(HttpStatusCode status, string code) => code switch
+    {
+        ErrorCodes.InUse or ErrorCodes.DependencyCycle or ErrorCodes.VersionConflict or ErrorCodes.AlreadyInCluster
+            or ErrorCodes.ManagerCannotLeave or ErrorCodes.LastManagerCannotLeave
+            or ErrorCodes.QuotaExceeded => ExitCode.Conflict,
+        ErrorCodes.PredefinedNetwork or ErrorCodes.AdmissionRefused => ExitCode.Failed,
+        ErrorCodes.NoLeader => ExitCode.Unreachable,
+        _ => ExitCodeOf(status),
+    };
+
+    private static int ExitCodeOf(HttpStatusCode status) => status switch
+    {
+        HttpStatusCode.NotFound => ExitCode.NotFound,
+        HttpStatusCode.Conflict or HttpStatusCode.PreconditionFailed => ExitCode.Conflict,
+        HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.ServiceUnavailable =>
+            ExitCode.Unreachable,
+        HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout => ExitCode.NotConverged,
+        _ => ExitCode.Failed,
+    };
+
+    private static string? RemoteHintOf(string code, TlsTarget? target) => target?.CredentialHint is null ? null
+        : code switch
+        {
+            ErrorCodes.Unauthenticated or ErrorCodes.RateLimited => target.CredentialHint,
+            ErrorCodes.Forbidden => "See your roles: swarmnet whoami",
+            ErrorCodes.NotManager or ErrorCodes.NotInCluster => "Connect to a manager.",
+            ErrorCodes.NoLeader => "A change may still be applied: check the state before you run the command again.",
+            _ => null,
+        };
+
+    private static string? HintOf(string code) => code switch
+    {
+        ErrorCodes.AlreadyInCluster => "To leave the current cluster: swarmnet leave",
+        ErrorCodes.LastManagerCannotLeave => ForceLeave,
+        ErrorCodes.ManagerCannotLeave => $"Demote this node first: swarmnet node demote self\n{ForceLeave}",
+        ErrorCodes.VersionConflict => "The object was modified concurrently: run the command again.",
+        ErrorCodes.NoLeader => "Restore quorum (a majority of the managers), then run the command again.",
+        ErrorCodes.AdmissionUnavailable =>
+            "Try again. An administrator can see the plugin's state with: swarmnet plugin ls",
+        ErrorCodes.Locked => "Unlock this manager: swarmnet unlock",
+        ErrorCodes.NotManager => "Run the command on a manager.",
+        ErrorCodes.NotInCluster => "Start a cluster with \"swarmnet init\",\n"
+            + "or join one with \"swarmnet join --token TOKEN HOST:PORT\".",
+        _ => null,
+    };
+}

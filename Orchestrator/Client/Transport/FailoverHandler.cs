@@ -1,0 +1,145 @@
+using System.Net;
+using System.Net.Http.Headers;
+
+namespace Orchestrator.Client.Transport;
+
+/// <summary>
+/// Sends each request, with its credential, to a healthy manager. A failed read is repeated on another manager; a
+/// write only if it certainly had no effect.
+/// </summary>
+internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner, TimeProvider clock)
+    : DelegatingHandler(inner)
+{
+    /// <summary>Marks a read whose response has no end. Others are read completely, so that they can be repeated.
+    /// </summary>
+    public static readonly HttpRequestOptionsKey<bool> IsStream = new(nameof(IsStream));
+
+    /// <summary>Longer than a manager waits for a leader.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(7);
+
+    /// <summary>A read that takes this long makes the manager prove its health, within the same time.</summary>
+    private static readonly TimeSpan SlowRead = TimeSpan.FromSeconds(2);
+
+    private readonly ManagerChoice _managers = new(target, clock);
+
+    public TlsTarget Target => target;
+
+    public override string ToString() =>
+        $"tcp://{_managers.Current}{(target.Context is { } name ? $" (context {name})" : "")}";
+
+    protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        SendAsync(request, cancellationToken).GetAwaiter().GetResult();
+
+    protected override async Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        var (ct, path) = (cancellationToken, request.RequestUri!.PathAndQuery);
+        var token = await target.Token(ct);
+        var isRead = request.Method == HttpMethod.Get;
+        if (!isRead) // the HTTP client repeats a request without content when its connection closes
+            request.Content ??= new ByteArrayContent([]);
+        for (var attempt = 1; ; attempt++)
+        {
+            var host = await _managers.ChooseAsync(!isRead, (one, stop) => ProbeAsync(one, token, stop), ct);
+            var isLast = target.Hosts.Count == 1 || attempt > target.Hosts.Count;
+            Address(request, host, path, token);
+            HttpResponseMessage? response = null;
+            ManagerFailure? failure;
+            try
+            {
+                response = await (isRead && !isLast ? WatchAsync(request, host, token, ct) : FetchAsync(request, ct));
+                failure = await ManagerFailure.OfAsync(host, response, ct);
+            }
+            catch (Exception e) when (ManagerFailure.IsOfTransport(e) && !ct.IsCancellationRequested)
+            {
+                failure = ManagerFailure.Of(host, e);
+            }
+            if (failure is null)
+            {
+                _managers.Confirm(host);
+                return response!;
+            }
+            _managers.Reject(host);
+            var mayRepeat = isRead
+                || (failure.HadNoEffect && (response is null || request.Content is ByteArrayContent));
+            if (isLast || !mayRepeat)
+                return response ?? throw (mayRepeat
+                    ? ManagerFailure.Unreachable(target, [failure])
+                    : failure.OutcomeUnknown());
+            response?.Dispose();
+        }
+    }
+
+    private static void Address(HttpRequestMessage request, string host, string path, string? token)
+    {
+        request.RequestUri = new Uri($"https://{host}{path}");
+        request.Headers.Host = TlsTarget.ServerName; // also the name that the certificate must have
+        request.Headers.Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token);
+    }
+
+    private async Task<HttpResponseMessage> FetchAsync(HttpRequestMessage request, CancellationToken ct)
+    {
+        var response = await base.SendAsync(request, ct);
+        try
+        {
+            if (response.StatusCode >= HttpStatusCode.BadRequest
+                || (request.Method == HttpMethod.Get && !request.Options.TryGetValue(IsStream, out _)))
+                await response.Content.LoadIntoBufferAsync(ApiClient.MaxBody, ct);
+            return response;
+        }
+        catch
+        {
+            response.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Tells a slow request from a manager that is frozen or whose packets are dropped.</summary>
+    private async Task<HttpResponseMessage> WatchAsync(
+        HttpRequestMessage request, string host, string? token, CancellationToken ct)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var response = FetchAsync(request, stop.Token);
+        var watchdog = UntilUnhealthyAsync(host, token, stop.Token);
+        await Task.WhenAny(response, watchdog);
+        if (!response.IsCompleted)
+            await stop.CancelAsync();
+        try
+        {
+            return await response;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await watchdog.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task UntilUnhealthyAsync(string host, string? token, CancellationToken ct)
+    {
+        while (true)
+        {
+            await Task.Delay(SlowRead, clock, ct);
+            using var limit = new Deadline(SlowRead, clock, ct);
+            if (await ProbeAsync(host, token, limit.Token) is not null)
+                return;
+        }
+    }
+
+    /// <returns>null for a healthy manager, which includes one that refuses the credential</returns>
+    private async Task<ManagerFailure?> ProbeAsync(string host, string? token, CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage();
+        Address(request, host, target.HealthPath, token);
+        using var limit = new Deadline(ProbeTimeout, clock, ct);
+        try
+        {
+            using var response = await FetchAsync(request, limit.Token);
+            return await ManagerFailure.OfAsync(host, response, limit.Token);
+        }
+        catch (Exception e) when (ManagerFailure.IsOfTransport(e))
+        {
+            return ManagerFailure.Of(host, e);
+        }
+    }
+}

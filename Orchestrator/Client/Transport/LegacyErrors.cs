@@ -1,0 +1,37 @@
+namespace Orchestrator.Client.Transport;
+
+/// <summary>
+/// Interprets the messages of servers that send no error code. Nothing else in the CLI matches on error text.
+/// The phrases are those of released versions: new errors need no entry.
+/// </summary>
+internal static class LegacyErrors
+{
+    public static string CodeOf(int status, string message)
+    {
+        return status switch
+        {
+            403 when Has("pre-defined network") => ErrorCodes.PredefinedNetwork,
+            401 or 403 or 404 => ErrorCodes.OfStatus(status),
+            503 when Has("already part of a swarm") => ErrorCodes.AlreadyInCluster,
+            503 when Has("attempting to leave the swarm") =>
+                Has("last manager") ? ErrorCodes.LastManagerCannotLeave : ErrorCodes.ManagerCannotLeave,
+            _ when Has("out of sequence") => ErrorCodes.VersionConflict,
+            _ when Has("does not have a leader") => ErrorCodes.NoLeader,
+            503 when Has("worker") => ErrorCodes.NotManager,
+            503 when Has("not a swarm manager") => ErrorCodes.NotInCluster,
+            400 when Has("depends on it itself") => ErrorCodes.DependencyCycle,
+            not 503 when Has("in use by") || Has("depends on it") => ErrorCodes.InUse,
+            _ when Has("ingress mode") || Has("mode=ingress") => ErrorCodes.IngressUnavailable,
+            _ when Has("only updates to Labels") => ErrorCodes.ImmutableField,
+            _ => ErrorCodes.OfStatus(status),
+        };
+
+        bool Has(string phrase) => message.Contains(phrase, StringComparison.OrdinalIgnoreCase);
+    }
+
+    /// <summary>An unknown route has the same code as a missing object.</summary>
+    public static bool IsUnknownRoute(CliException error) => error is { Status: 404, Message: "page not found" };
+
+    /// <summary>Any word of the message may be the name of a conflicting service.</summary>
+    public static string[] PossibleNames(string message) => message.Split(' ', '\'', ',', ':');
+}

@@ -1,0 +1,76 @@
+namespace Orchestrator.Client.Transport;
+
+/// <summary>
+/// One wait of a command. The cluster's work outlives an election or a daemon restart, so a poll that fails with a
+/// transient error is repeated from its beginning. A command sends its first request outside the poller, so that a
+/// wrong address fails at once.
+/// </summary>
+/// <param name="report">prints a line about an outage</param>
+internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<string>? report = null)
+{
+    /// <summary>Covers the reboot of the only manager.</summary>
+    private static readonly TimeSpan OutageLimit = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan OutageInterval = TimeSpan.FromSeconds(1);
+
+    private readonly long _start = clock.GetTimestamp();
+
+    /// <summary>If set, the interval doubles until it reaches this.</summary>
+    public TimeSpan? MaxInterval { get; init; }
+
+    /// <summary>Ends the wait between two polls, so that no request is cancelled.</summary>
+    public TimeSpan? Limit { get; init; }
+
+    /// <summary>The duration of the wait without its outages, in which no progress can be expected.</summary>
+    public TimeSpan ObservedTime { get; private set; }
+
+    /// <param name="poll">returns true to end the wait</param>
+    /// <returns>false if <see cref="Limit"/> has passed</returns>
+    public async Task<bool> UntilAsync(Func<Task<bool>> poll, CancellationToken ct)
+    {
+        var intervals = new Backoff(interval, MaxInterval ?? interval);
+        long? outageStart = null;
+        string? reported = null;
+        for (var polls = 1; ; polls++)
+        {
+            var pollStart = clock.GetTimestamp();
+            try
+            {
+                if (await poll())
+                    return true;
+                (outageStart, reported) = (null, null);
+            }
+            catch (CliException e) when (e.IsTransient)
+            {
+                outageStart ??= pollStart;
+                if (clock.GetElapsedTime(outageStart.Value) >= OutageLimit)
+                    throw;
+                if (e.Message != reported)
+                    report?.Invoke($"Waiting for the managers: {e.Message}");
+                reported = e.Message;
+            }
+            if (clock.GetElapsedTime(_start) >= Limit)
+                return false;
+            await Task.Delay(outageStart is null ? intervals.Delay(polls, chance: 0) : OutageInterval, clock, ct);
+            if (outageStart is null)
+                ObservedTime += clock.GetElapsedTime(pollStart);
+        }
+    }
+
+    /// <summary>Like <see cref="UntilAsync"/>, with a timeout that also cancels the poll in progress.</summary>
+    /// <param name="timeout">null: none</param>
+    /// <returns>false on timeout</returns>
+    public async Task<bool> WithinAsync(
+        TimeSpan? timeout, Func<CancellationToken, Task<bool>> poll, CancellationToken ct)
+    {
+        using var deadline = new Deadline(timeout ?? Timeout.InfiniteTimeSpan, clock, ct);
+        try
+        {
+            return await UntilAsync(() => poll(deadline.Token), deadline.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using System.Globalization;
+using Orchestrator.Client.Syntax;
+
+namespace Orchestrator.Client.Transport;
+
+/// <summary><c>ssh://[user@]host[:port][/socket]</c>. No part can pass as an option of ssh or as shell syntax.
+/// </summary>
+internal sealed record SshAddress(string? User, string Host, string? Port, string? SocketPath)
+{
+    public const string Scheme = "ssh://";
+    public const string DialCommand = "dial-stdio";
+
+    /// <summary>The explicit socket keeps the remote user's current context out of the way.</summary>
+    public IReadOnlyList<string> Arguments =>
+    [
+        .. Login,
+        "swarmnet", "--host", SocketPath is null ? ApiAddress.Default : $"unix://{SocketPath}", "system", DialCommand,
+    ];
+
+    /// <summary>Starts a POSIX shell from any login shell. A dead connection is noticed within a minute.</summary>
+    public IReadOnlyList<string> ShellArguments =>
+        ["-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15", "-o", "ServerAliveCountMax=4", .. Login, "sh"];
+
+    /// <summary>The address without its scheme.</summary>
+    public string Destination =>
+        $"{(User is null ? "" : $"{User}@")}{Host}{(Port is null ? "" : $":{Port}")}{SocketPath}";
+
+    private string[] Login =>
+    [
+        "-T", "-o", "ClearAllForwardings=yes", "-o", "RemoteCommand=none", .. Option("-l", User), .. Option("-p", Port),
+        "--", Host.Trim('[', ']'),
+    ];
+
+    public override string ToString() => Scheme + Destination;
+
+    /// <summary>Like <see cref="Parse"/>, but the scheme is optional.</summary>
+    public static SshAddress ParseDestination(string text) =>
+        Parse(text.StartsWith(Scheme, StringComparison.Ordinal) ? text : Scheme + text);
+
+    /// <exception cref="FormatException">not such an address</exception>
+    public static SshAddress Parse(string text)
+    {
+        var parts = text[Scheme.Length..].Split('/', 2);
+        var path = parts is [_, { Length: > 0 } rest] ? $"/{rest}" : null;
+        var at = parts[0].LastIndexOf('@');
+        var (user, host) = (at < 0 ? null : parts[0][..at], parts[0][(at + 1)..]);
+        string? port = null;
+        if (host.LastIndexOf(':') is var colon && colon > host.LastIndexOf(']'))
+            (host, port) = (host[..colon], host[(colon + 1)..]);
+        var isHost = host is ['[', .. var literal, ']'] ? IsWord(literal, ":") : IsWord(host, "");
+        // The text is not repeated, because it may hold a password.
+        if (!isHost || (user is not null && !IsWord(user, "@")) || (path is not null && !IsWord(path, "/")))
+            throw new FormatException("the ssh address is not valid: use ssh://[USER@]HOST[:PORT][/SOCKET] with "
+                + "letters, digits and . _ - only, and without a password");
+        return new SshAddress(
+            user, host, port is null ? null : PublishSyntax.ParsePort(port).ToString(CultureInfo.InvariantCulture),
+            path);
+    }
+
+    private static bool IsWord(string text, string extra) => text is [not '-', ..] && text.All(c =>
+        char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' || extra.Contains(c, StringComparison.Ordinal));
+
+    private static string[] Option(string name, string? value) => value is null ? [] : [name, value];
+}

@@ -1,0 +1,160 @@
+using System.Text;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Client.Transport;
+
+/// <summary>A connection through the standard input and output of the system's ssh.</summary>
+internal sealed class SshStream : Stream
+{
+    private const int MaxErrorLength = 2000;
+    private const int CommandNotFound = 127;
+
+    /// <summary>Ctrl-C goes to the whole process group, but <c>exec</c> needs the connection to forward it.</summary>
+    private const string Launcher = "trap '' INT QUIT; exec ssh \"$@\"";
+
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(2);
+    private static readonly byte[] ResponseStart = [.. "HTTP/1."u8];
+
+    private readonly ChildProcess _process;
+    private readonly Task _readingErrors;
+    private readonly StringBuilder _errors = new();
+    private int _isDisposed;
+    private bool _isInBanner;
+    private ReadOnlyMemory<byte> _unread;
+
+    private SshStream(ChildProcess process, bool carriesHttp)
+    {
+        _isInBanner = carriesHttp;
+        _process = process;
+        _readingErrors = ReadErrorsAsync();
+    }
+
+    public override bool CanRead => true;
+
+    public override bool CanWrite => true;
+
+    public override bool CanSeek => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
+
+    public static Stream Start(IReadOnlyList<string> arguments) => new SshStream(
+        ChildProcess.Start(ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", .. arguments])),
+        carriesHttp: arguments[^1] == SshAddress.DialCommand);
+
+    public override int Read(byte[] buffer, int offset, int count) =>
+        ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        if (_isInBanner)
+            await SkipBannerAsync(cancellationToken);
+        if (!_unread.IsEmpty)
+        {
+            var part = _unread[..Math.Min(buffer.Length, _unread.Length)];
+            part.CopyTo(buffer);
+            _unread = _unread[part.Length..];
+            return part.Length;
+        }
+        var count = await _process.Output.BaseStream.ReadAsync(buffer, cancellationToken);
+        if (count == 0 && !buffer.IsEmpty)
+            await ThrowIfFailedAsync();
+        return count;
+    }
+
+    public override void Write(byte[] buffer, int offset, int count) =>
+        WriteAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+
+    public override async ValueTask WriteAsync(
+        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            await _process.Input.WriteAsync(buffer, cancellationToken);
+        }
+        catch (IOException)
+        {
+            await ThrowIfFailedAsync();
+            throw;
+        }
+    }
+
+    public override void Flush()
+    {
+    }
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing && Interlocked.Exchange(ref _isDisposed, 1) == 0)
+        {
+            _process.Kill();
+            _process.Dispose();
+        }
+        base.Dispose(disposing);
+    }
+
+    /// <summary>The startup files of a login shell may print text before the first response.</summary>
+    private async Task SkipBannerAsync(CancellationToken ct)
+    {
+        var (next, matched) = (new byte[1], 0);
+        while (matched < ResponseStart.Length && await _process.Output.BaseStream.ReadAsync(next, ct) == 1)
+            matched = next[0] == ResponseStart[matched] ? matched + 1 : next[0] == ResponseStart[0] ? 1 : 0;
+        _isInBanner = false;
+        if (matched == ResponseStart.Length)
+            _unread = ResponseStart;
+    }
+
+    private async Task ReadErrorsAsync()
+    {
+        try
+        {
+            while (await _process.Errors.ReadLineAsync() is { } line)
+                lock (_errors)
+                {
+                    _errors.AppendLine(line);
+                    _errors.Remove(0, Math.Max(0, _errors.Length - MaxErrorLength));
+                }
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            // The stream was disposed.
+        }
+    }
+
+    private async Task ThrowIfFailedAsync()
+    {
+        int code;
+        try
+        {
+            // Also waits for the end of standard error, which a ControlPersist process may hold open.
+            using var limit = new CancellationTokenSource(ExitTimeout);
+            await Task.WhenAll(_process.WaitForExitAsync(limit.Token), _readingErrors.WaitAsync(limit.Token))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            code = _process.HasExited ? _process.ExitCode : 0;
+        }
+        catch (InvalidOperationException)
+        {
+            return; // disposed meanwhile
+        }
+        if (code == 0)
+            return;
+        lock (_errors)
+            throw new IOException($"ssh exited with code {code}\n{_errors.ToString().Trim()}" + code switch
+            {
+                CommandNotFound => "\nssh must be installed here, and swarmnet on the remote user's PATH.",
+                ExitCode.Usage => "\nThe remote swarmnet may be too old for ssh:// addresses.",
+                _ => "",
+            });
+    }
+}

@@ -1,0 +1,194 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>The backup policy of a volume, of the volumes of a slot template, or of the cluster state.</summary>
+public sealed record BackupPolicyDto
+{
+    /// <summary>Read-only. Empty for the cluster state.</summary>
+    public string Volume { get; set; } = "";
+
+    public BackupRepositoryDto Repository { get; set; } = new();
+
+    /// <summary><c>stop</c> (default), <c>command</c> or <c>live</c>.</summary>
+    public string? Consistency { get; set; }
+
+    /// <summary>
+    /// Runs in the task, and writes the dump to standard output. If absent with the consistency <c>command</c>, the
+    /// stored command stays, with the permissions of its author.
+    /// </summary>
+    public IReadOnlyList<string>? Command { get; set; }
+
+    /// <summary>A cron expression; absent for manual backups only.</summary>
+    public string? Schedule { get; set; }
+
+    public string? TimeZone { get; set; }
+
+    public int KeepLast { get; set; }
+
+    public int KeepHourly { get; set; }
+
+    public int KeepDaily { get; set; }
+
+    public int KeepWeekly { get; set; }
+
+    public int KeepMonthly { get; set; }
+
+    /// <summary>Nanoseconds; 30 minutes if absent. A backup that stops the tasks for longer fails.</summary>
+    public long? MaxDowntime { get; set; }
+
+    /// <summary>Write-only, for the cluster state. If absent, the stored passphrase stays.</summary>
+    public string? Passphrase { get; set; }
+
+    /// <summary>Read-only: the volumes that the policy covers.</summary>
+    public IReadOnlyList<BackupStatusDto>? Status { get; set; }
+}
+
+public sealed record BackupRepositoryDto
+{
+    /// <summary>An absolute folder, or <c>s3:https://HOST/BUCKET[/PREFIX]</c>.</summary>
+    public string Location { get; set; } = "";
+
+    public string PasswordSecret { get; set; } = "";
+
+    public string? AccessKeySecret { get; set; }
+
+    public string? SecretKeySecret { get; set; }
+
+    public string? Region { get; set; }
+
+    /// <summary>PEM.</summary>
+    [JsonPropertyName("CACertificates")]
+    public string? CaCertificates { get; set; }
+}
+
+public sealed record BackupStatusDto
+{
+    public string Volume { get; set; } = "";
+
+    /// <summary>When the last successful backup ended.</summary>
+    public DateTimeOffset? LastBackup { get; set; }
+
+    public DateTimeOffset? NextBackup { get; set; }
+
+    public bool Overdue { get; set; }
+
+    /// <summary>Backups that have failed since the last successful one; at most 10.</summary>
+    public int Failures { get; set; }
+
+    /// <summary>Of the last of those failures, or why the schedule cannot run.</summary>
+    public string? Error { get; set; }
+
+    /// <summary>Of the last successful backup.</summary>
+    public string? Warning { get; set; }
+}
+
+public sealed record BackupRunDto
+{
+    public const string Succeeded = "succeeded";
+    public const string Failed = "failed";
+
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public string Volume { get; set; } = "";
+
+    /// <summary><c>backup</c> or <c>restore</c>.</summary>
+    public string Operation { get; set; } = "";
+
+    public string Phase { get; set; } = "";
+
+    public string? Node { get; set; }
+
+    public string? Snapshot { get; set; }
+
+    /// <summary>The other volumes that are saved or restored in the same stop.</summary>
+    public IReadOnlyList<string>? Together { get; set; }
+
+    public long BytesDone { get; set; }
+
+    public long BytesTotal { get; set; }
+
+    /// <summary>Nanoseconds for which the tasks were stopped.</summary>
+    public long Downtime { get; set; }
+
+    public string? Waiting { get; set; }
+
+    public string? Error { get; set; }
+
+    public string? Warning { get; set; }
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    public DateTimeOffset UpdatedAt { get; set; }
+}
+
+/// <summary>Selects the snapshots of a volume.</summary>
+public sealed record SnapshotQueryDto
+{
+    /// <summary>Absent: the policy's.</summary>
+    public BackupRepositoryDto? Repository { get; set; }
+
+    /// <summary>The node that runs restic.</summary>
+    public string? Node { get; set; }
+}
+
+public sealed record VolumeRestoreDto
+{
+    /// <summary>Absent: the policy's.</summary>
+    public BackupRepositoryDto? Repository { get; set; }
+
+    /// <summary>Absent: the volume's current node, or another one if that is unavailable.</summary>
+    public string? Node { get; set; }
+
+    /// <summary>An ID or its prefix. Absent: the newest good snapshot.</summary>
+    public string? Snapshot { get; set; }
+
+    /// <summary>The volume of which the snapshot was taken. If present, only one volume is restored.</summary>
+    public string? From { get; set; }
+
+    /// <summary>Runs in the volume's task, and reads a dump from standard input.</summary>
+    public IReadOnlyList<string>? Command { get; set; }
+}
+
+public sealed record VolumeSnapshotDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public DateTimeOffset Time { get; set; }
+
+    /// <summary><c>stop</c>, <c>live</c>, <c>dump</c> or <c>cluster</c>.</summary>
+    public string Kind { get; set; } = "";
+
+    /// <summary>ID of the cluster that took the snapshot; absent if this one did.</summary>
+    public string? OtherCluster { get; set; }
+
+    /// <summary>It was taken after the volume was replaced, so it is not restored by default.</summary>
+    public bool Replaced { get; set; }
+
+    /// <summary>The other volumes that were saved in the same stop.</summary>
+    public IReadOnlyList<string>? Together { get; set; }
+
+    /// <summary>0 if restic is older than 0.17.</summary>
+    public long Bytes { get; set; }
+}
+
+public sealed record BackupResponseDto
+{
+    public IReadOnlyList<BackupRunDto> Runs { get; set; } = [];
+
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+[JsonSerializable(typeof(BackupPolicyDto))]
+[JsonSerializable(typeof(IReadOnlyList<BackupPolicyDto>))]
+[JsonSerializable(typeof(IReadOnlyList<BackupRunDto>))]
+[JsonSerializable(typeof(IReadOnlyList<VolumeSnapshotDto>))]
+[JsonSerializable(typeof(SnapshotQueryDto))]
+[JsonSerializable(typeof(VolumeRestoreDto))]
+[JsonSerializable(typeof(BackupResponseDto))]
+public sealed partial class VolumeBackupJson : JsonSerializerContext
+{
+    public static VolumeBackupJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,76 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+public sealed record CertificateDto
+{
+    public string Host { get; set; } = "";
+
+    /// <summary><c>acme</c>, <c>internal</c> or <c>secret</c>; <c>none</c> if unused and never issued.</summary>
+    public string Source { get; set; } = "";
+
+    /// <summary>pending, valid, staging, expiring, failing, expired or unused.</summary>
+    public string State { get; set; } = "";
+
+    /// <summary>The names of the services that have the host.</summary>
+    public IReadOnlyList<string> Services { get; set; } = [];
+
+    /// <summary>The ACME directory or the secret that the served certificate came from.</summary>
+    public string? Origin { get; set; }
+
+    public string? Issuer { get; set; }
+
+    public string? Serial { get; set; }
+
+    public DateTimeOffset? NotBefore { get; set; }
+
+    public DateTimeOffset? NotAfter { get; set; }
+
+    /// <summary>The next retry or renewal.</summary>
+    public DateTimeOffset? NextAttempt { get; set; }
+
+    /// <summary>Consecutive failed attempts.</summary>
+    public int Failures { get; set; }
+
+    public string? Error { get; set; }
+
+    /// <summary>PEM, leaf first. Lists omit it.</summary>
+    public string? Chain { get; set; }
+}
+
+public sealed record InternalCaDto
+{
+    /// <summary>PEM.</summary>
+    public string Certificate { get; set; } = "";
+}
+
+/// <summary>In an update, a missing field keeps its value, and an empty one restores the default.</summary>
+public sealed record AcmeSettingsDto
+{
+    /// <summary>An update also accepts <c>production</c> and <c>staging</c> for Let's Encrypt.</summary>
+    public string? Directory { get; set; }
+
+    public string? Email { get; set; }
+
+    /// <summary>PEM certificates that verify the directory's HTTPS.</summary>
+    public string? Root { get; set; }
+
+    [JsonPropertyName("EABKeyID")]
+    public string? EabKeyId { get; set; }
+
+    /// <summary>Base64url. Never in a response.</summary>
+    [JsonPropertyName("EABKey")]
+    public string? EabKey { get; set; }
+
+    /// <summary>The URL of the cluster's account, once it is registered. Only in a response.</summary>
+    public string? Account { get; set; }
+}
+
+[JsonSerializable(typeof(CertificateDto))]
+[JsonSerializable(typeof(IReadOnlyList<CertificateDto>))]
+[JsonSerializable(typeof(InternalCaDto))]
+[JsonSerializable(typeof(AcmeSettingsDto))]
+public sealed partial class CertificateJson : JsonSerializerContext
+{
+    public static CertificateJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,70 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>A domain or a redirect of a service.</summary>
+public sealed record RouteDto
+{
+    public const string Ready = "ready";
+
+    /// <summary>The service is scaled to zero, and the next request starts a task.</summary>
+    public const string Idle = "idle";
+
+    public const string NoReadyTask = "no ready task";
+    public const string PortUnknown = "port unknown";
+    public const string PortAmbiguous = "port ambiguous";
+    public const string WrongPort = "wrong port";
+    public const string CertificatePending = "certificate pending";
+    public const string CertificateFailed = "certificate failed";
+
+    public string Host { get; set; } = "";
+
+    /// <summary>The prefix; <c>/</c> for all paths.</summary>
+    public string Path { get; set; } = "";
+
+    [JsonPropertyName("URL")]
+    public string Url { get; set; } = "";
+
+    [JsonPropertyName("ServiceID")]
+    public string ServiceId { get; set; } = "";
+
+    public string Service { get; set; } = "";
+
+    /// <summary>The target ports: two while an update changes the port, and none while it is unknown.</summary>
+    public IReadOnlyList<int> Ports { get; set; } = [];
+
+    /// <summary>The target host of a redirect; null for a domain.</summary>
+    public string? RedirectTo { get; set; }
+
+    /// <summary>The certificate's source: <c>acme</c>, <c>internal</c>, <c>secret</c> or <c>off</c>.</summary>
+    [JsonPropertyName("TLS")]
+    public string Tls { get; set; } = "";
+
+    /// <summary>The tasks that receive requests.</summary>
+    public int ReadyTasks { get; set; }
+
+    public string Status { get; set; } = "";
+
+    /// <summary>The cause and its remedy; null if the route is ready or idle.</summary>
+    public string? Message { get; set; }
+}
+
+/// <summary>Addresses are in CIDR notation.</summary>
+public sealed record GatewaySettingsDto
+{
+    /// <summary>An update must send the version that it read; 0 before the first update.</summary>
+    public ObjectVersionDto Version { get; set; } = new();
+
+    /// <summary>Their forwarding headers name the client. Null in an update keeps the list.</summary>
+    public IReadOnlyList<string>? TrustedProxies { get; set; }
+
+    /// <summary>Their connections may start with a PROXY protocol header. Null in an update keeps the list.</summary>
+    public IReadOnlyList<string>? ProxyProtocolPeers { get; set; }
+}
+
+[JsonSerializable(typeof(IReadOnlyList<RouteDto>))]
+[JsonSerializable(typeof(GatewaySettingsDto))]
+public sealed partial class RouteJson : JsonSerializerContext
+{
+    public static RouteJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,19 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>Features that an older daemon would ignore in a request, instead of refusing them.</summary>
+public sealed record FeaturesDto
+{
+    /// <summary>Init containers, sidecars, their selection, scratch volumes, and secrets as variables.</summary>
+    public bool Pods { get; set; }
+
+    /// <summary>The newest log format that the daemon knows; 0 before format 15.</summary>
+    public int Format { get; set; }
+}
+
+[JsonSerializable(typeof(FeaturesDto))]
+public sealed partial class FeatureJson : JsonSerializerContext
+{
+    public static FeatureJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,161 @@
+using System.Text.Json.Serialization;
+using static System.Text.Json.Serialization.JsonIgnoreCondition;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>A secret or a config.</summary>
+public sealed record TaskFileDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public ObjectVersionDto Version { get; set; } = new();
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    public DateTimeOffset UpdatedAt { get; set; }
+
+    public TaskFileSpecDto Spec { get; set; } = new();
+}
+
+public sealed record TaskFileSpecDto
+{
+    /// <summary>The data of a secret has fewer bytes, and at least one.</summary>
+    public const int SecretBytes = 512_000;
+
+    /// <inheritdoc cref="SecretBytes"/>
+    public const int ConfigBytes = 1_024_000;
+
+    public string? Name { get; set; }
+
+    [JsonIgnore(Condition = Never)]
+    public IReadOnlyDictionary<string, string>? Labels { get; set; }
+
+    /// <summary>As base64. That of a secret is sent, and never shown.</summary>
+    public ReadOnlyMemory<byte>? Data { get; set; }
+
+    /// <summary>For a secret without data: the plugin that provides its value to each task.</summary>
+    public DriverDto? Driver { get; set; }
+
+    /// <summary>Who fills in the templates in the data: <c>golang</c>, or nobody.</summary>
+    public DriverDto? Templating { get; set; }
+}
+
+public sealed record TaskFileCreateResponseDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+}
+
+/// <summary>What references to secrets and to configs have in common.</summary>
+public interface INamedFile
+{
+    string? Id { get; set; }
+
+    string? Name { get; set; }
+
+    FileTargetDto? File { get; set; }
+
+    /// <summary>
+    /// False: the service stays with this version when there is a newer one. Null for others, and in what clients send
+    /// that do not know it.
+    /// </summary>
+    bool? Follow { get; set; }
+}
+
+/// <summary>A secret that the tasks of a service get.</summary>
+public sealed record SecretReferenceDto : INamedFile
+{
+    public FileTargetDto? File { get; set; }
+
+    [JsonPropertyName("SecretID")]
+    public string? SecretId { get; set; }
+
+    public string? SecretName { get; set; }
+
+    public bool? Follow { get; set; }
+
+    string? INamedFile.Id
+    {
+        get => SecretId;
+        set => SecretId = value;
+    }
+
+    string? INamedFile.Name
+    {
+        get => SecretName;
+        set => SecretName = value;
+    }
+}
+
+/// <summary>A config that the tasks of a service get.</summary>
+public sealed record ConfigReferenceDto : INamedFile
+{
+    public FileTargetDto? File { get; set; }
+
+    [JsonPropertyName("ConfigID")]
+    public string? ConfigId { get; set; }
+
+    public string? ConfigName { get; set; }
+
+    public bool? Follow { get; set; }
+
+    string? INamedFile.Id
+    {
+        get => ConfigId;
+        set => ConfigId = value;
+    }
+
+    string? INamedFile.Name
+    {
+        get => ConfigName;
+        set => ConfigName = value;
+    }
+}
+
+/// <summary>Where and how a task finds the file.</summary>
+public sealed record FileTargetDto
+{
+    public string? Name { get; set; }
+
+    /// <summary>Number of the owner.</summary>
+    [JsonPropertyName("UID")]
+    public string? Uid { get; set; }
+
+    [JsonPropertyName("GID")]
+    public string? Gid { get; set; }
+
+    /// <summary>File mode bits: 292 = 0444.</summary>
+    public uint Mode { get; set; }
+}
+
+/// <summary>One of the versions that a secret or config has had, without its data.</summary>
+public sealed record FileVersionDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public ulong Number { get; set; }
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    /// <summary>It has the name now.</summary>
+    [JsonIgnore(Condition = Never)]
+    public bool Current { get; set; }
+
+    /// <summary>Tasks that run with it, also those that an update is about to replace.</summary>
+    [JsonIgnore(Condition = Never)]
+    public int Running { get; set; }
+
+    /// <summary>Which name it.</summary>
+    public IReadOnlyList<FileUserDto> Services { get; set; } = [];
+}
+
+/// <summary>A service that names a version of a secret or config.</summary>
+public sealed record FileUserDto
+{
+    public string Name { get; set; } = "";
+
+    /// <inheritdoc cref="INamedFile.Follow"/>
+    public bool? Follow { get; set; }
+}

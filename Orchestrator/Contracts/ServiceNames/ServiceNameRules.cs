@@ -1,0 +1,111 @@
+namespace Orchestrator.Contracts;
+
+/// <summary>The defaults and limits of a service name. Clients use them to check a stack before they deploy it.
+/// </summary>
+public static class ServiceNameRules
+{
+    public const int MaxServices = 100;
+    public const int MaxPorts = 100;
+
+    /// <summary>Each such port has a table of up to 8,192 entries on every node.</summary>
+    public const int MaxPortsBySource = 8;
+
+    public const int MaxPerNamespace = 1000;
+
+    private const int MaxLabelLength = 63;
+    private const int MaxHostLength = 253;
+
+    /// <summary>The spec as the API returns it.</summary>
+    public static ServiceNameSpecDto WithDefaults(ServiceNameSpecDto spec) => spec with
+    {
+        Name = spec.Name ?? "",
+        DnsName = string.IsNullOrEmpty(spec.DnsName) ? spec.Name ?? "" : spec.DnsName,
+        Labels = spec.Labels ?? ImmutableDictionary<string, string>.Empty,
+        Network = spec.Network ?? "",
+        Services = [.. (spec.Services ?? []).Select(service => service ?? "")],
+        Ports = [.. (spec.Ports ?? []).Select(port => WithDefaults(port ?? new ServiceNamePortDto()))],
+        ExternalName = string.IsNullOrEmpty(spec.ExternalName) ? null : spec.ExternalName,
+    };
+
+    /// <summary>An update from one to the other would change nothing. Both must give their network by name.</summary>
+    public static bool AreSame(ServiceNameSpecDto one, ServiceNameSpecDto other)
+    {
+        (one, other) = (WithDefaults(one), WithDefaults(other));
+        return one with { Labels = other.Labels, Services = other.Services, Ports = other.Ports } == other
+            && one.Services!.SequenceEqual(other.Services!) && one.Ports!.SequenceEqual(other.Ports!)
+            && one.Labels!.Count == other.Labels!.Count
+            && one.Labels.All(label => other.Labels.GetValueOrDefault(label.Key) == label.Value);
+    }
+
+    /// <returns>the first mistake, starting with its field; null if the spec is valid</returns>
+    public static string? ProblemOf(ServiceNameSpecDto spec)
+    {
+        spec = WithDefaults(spec);
+        return LabelProblem("Name", spec.Name!) ?? LabelProblem("DnsName", spec.DnsName!)
+            ?? (spec.Network!.Length == 0 ? "Network: a service name needs an overlay network" : null)
+            ?? (spec.ExternalName is null ? ServicesProblem(spec) : ExternalProblem(spec))
+            ?? PortsProblem(spec.Ports!);
+    }
+
+    private static ServiceNamePortDto WithDefaults(ServiceNamePortDto port) => port with
+    {
+        Name = string.IsNullOrEmpty(port.Name) ? null : port.Name,
+        Protocol = string.IsNullOrEmpty(port.Protocol) ? "tcp" : port.Protocol,
+        TargetPort = port.TargetPort == 0 ? port.Port : port.TargetPort,
+    };
+
+    private static string? ServicesProblem(ServiceNameSpecDto spec) => spec switch
+    {
+        { Services.Count: > MaxServices } => $"Services: at most {MaxServices} are allowed",
+        { BySource: true, Ports.Count: > MaxPortsBySource } =>
+            $"Ports: at most {MaxPortsBySource} are allowed with balancing by source",
+        { Headless: true, BySource: true } => "BySource: a headless name has no load balancing",
+        _ => spec.Services!.Select(service => LabelProblem("Services", service)).FirstOrDefault(one => one is not null)
+            ?? (Repeated(spec.Services!) is { } twice ? $"Services: {twice} is listed twice" : null),
+    };
+
+    private static string? ExternalProblem(ServiceNameSpecDto spec)
+    {
+        var host = spec.ExternalName!.EndsWith('.') ? spec.ExternalName[..^1] : spec.ExternalName;
+        if (host.Length > MaxHostLength || !host.Split('.').All(IsLabel) || host.Split('.')[^1].All(char.IsAsciiDigit))
+            return $"ExternalName: '{Printable(host)}' is not a host name, such as db.example.com";
+        return spec is { Services.Count: > 0 } or { Headless: true } or { PublishNotReady: true } or { BySource: true }
+            ? "ExternalName: an external name is only a CNAME record; it cannot have services or their settings"
+            : spec.Ports!.Any(port => port.Port != port.TargetPort)
+                ? "Ports: an external name is only a CNAME record; it cannot map a port to another"
+                : null;
+    }
+
+    private static string? PortsProblem(IReadOnlyList<ServiceNamePortDto> ports)
+    {
+        if (ports.Count > MaxPorts)
+            return $"Ports: at most {MaxPorts} are allowed";
+        foreach (var port in ports)
+        {
+            if (port.Protocol is not ("tcp" or "udp" or "sctp"))
+                return $"Ports: the protocol '{Printable(port.Protocol!)}' is not tcp, udp or sctp";
+            if (port.Port is 0 or > ushort.MaxValue || port.TargetPort > ushort.MaxValue)
+                return $"Ports: {port.Port}:{port.TargetPort} is not valid; ports range from 1 to 65535";
+            // An SRV record's label has an underscore before it.
+            if (port.Name is { } name && (!IsLabel(name) || name.Length == MaxLabelLength))
+                return $"Ports: the name '{Printable(name)}' is not valid: use at most 62 letters, digits, - and _";
+        }
+        return (Repeated(ports.Select(port => $"{port.Port}/{port.Protocol}"))
+            ?? Repeated(ports.Where(port => port.Name is not null).Select(port => $"{port.Name}/{port.Protocol}")))
+            is { } twice ? $"Ports: {twice} is listed twice" : null;
+    }
+
+    private static string? Repeated(IEnumerable<string> texts) =>
+        texts.GroupBy(text => text, StringComparer.OrdinalIgnoreCase).FirstOrDefault(same => same.Count() > 1)?.Key;
+
+    private static string? LabelProblem(string field, string text) => IsLabel(text) ? null
+        : $"{field}: '{Printable(text)}' is not a valid name: use at most {MaxLabelLength} letters, digits, - and _, "
+            + "with a letter or digit at both ends";
+
+    private static bool IsLabel(string text) => text.Length is > 0 and <= MaxLabelLength
+        && char.IsAsciiLetterOrDigit(text[0]) && char.IsAsciiLetterOrDigit(text[^1])
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+
+    private static string Printable(string text) =>
+        string.Concat(text.Take(MaxHostLength).Select(c => char.IsControl(c) ? '?' : c));
+}

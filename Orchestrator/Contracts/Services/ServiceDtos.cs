@@ -1,0 +1,127 @@
+using System.Text.Json.Serialization;
+using static System.Text.Json.Serialization.JsonIgnoreCondition;
+
+namespace Orchestrator.Contracts;
+
+public sealed record ServiceDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public ObjectVersionDto Version { get; set; } = new();
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    public DateTimeOffset UpdatedAt { get; set; }
+
+    public ServiceSpecDto Spec { get; set; } = new();
+
+    public ServiceSpecDto? PreviousSpec { get; set; }
+
+    public EndpointDto Endpoint { get; set; } = new();
+
+    public UpdateStatusDto? UpdateStatus { get; set; }
+
+    /// <summary>Only in lists that were asked for with <c>status=true</c>.</summary>
+    public ServiceStatusDto? ServiceStatus { get; set; }
+
+    public JobStatusDto? JobStatus { get; set; }
+
+    /// <summary>The one whose tasks are wanted. Only where the whole cluster is watched, beside
+    /// <see cref="TaskRowDto.Revision"/>.</summary>
+    public ulong? TemplateRevision { get; set; }
+}
+
+public sealed record EndpointDto
+{
+    [JsonIgnore(Condition = Never)]
+    public EndpointSpecDto? Spec { get; set; }
+
+    public IReadOnlyList<PortConfigDto>? Ports { get; set; }
+
+    [JsonPropertyName("VirtualIPs")]
+    public IReadOnlyList<VirtualIpDto>? VirtualIps { get; set; }
+}
+
+public sealed record VirtualIpDto
+{
+    [JsonPropertyName("NetworkID")]
+    public string? NetworkId { get; set; }
+
+    /// <summary>Address and prefix length, <c>10.0.1.7/24</c>.</summary>
+    public string? Addr { get; set; }
+}
+
+public sealed record UpdateStatusDto
+{
+    /// <summary>
+    /// <c>updating</c>, <c>paused</c>, <c>completed</c>, <c>rollback_started</c>, <c>rollback_paused</c>,
+    /// <c>rollback_completed</c>.
+    /// </summary>
+    public string? State { get; set; }
+
+    public DateTimeOffset? StartedAt { get; set; }
+
+    public DateTimeOffset? CompletedAt { get; set; }
+
+    public string? Message { get; set; }
+
+    /// <summary>It is paused after so many tasks because that was asked for, and nothing failed.</summary>
+    public int? Canary { get; set; }
+}
+
+public sealed record ServiceStatusDto
+{
+    public ulong RunningTasks { get; set; }
+
+    public ulong DesiredTasks { get; set; }
+
+    public ulong CompletedTasks { get; set; }
+}
+
+public sealed record JobStatusDto
+{
+    public ObjectVersionDto JobIteration { get; set; } = new();
+
+    public DateTimeOffset LastExecution { get; set; }
+
+    /// <summary>When its schedule has it run next.</summary>
+    public DateTimeOffset? NextExecution { get; set; }
+
+    /// <summary>Runs under way and the last ones that ended, oldest first.</summary>
+    public IReadOnlyList<JobRunDto>? Runs { get; set; }
+}
+
+/// <summary>One run of a job.</summary>
+public sealed record JobRunDto
+{
+    /// <summary>The <see cref="JobStatusDto.JobIteration"/> of its tasks.</summary>
+    public ulong Number { get; set; }
+
+    public DateTimeOffset StartedAt { get; set; }
+
+    /// <summary>The moment of the schedule that it is for; absent when somebody asked for it.</summary>
+    public DateTimeOffset? DueAt { get; set; }
+
+    public DateTimeOffset? EndedAt { get; set; }
+
+    /// <summary><c>open</c>, <c>complete</c>, <c>failed</c>, <c>stopped</c>.</summary>
+    public string Outcome { get; set; } = "";
+
+    public string? Message { get; set; }
+}
+
+public sealed record ServiceCreateResponseDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public IReadOnlyList<string>? Warnings { get; set; }
+}
+
+/// <summary>The body is mandatory: the client stops with EOF without one.</summary>
+public sealed record ServiceUpdateResponseDto
+{
+    [JsonIgnore(Condition = Never)]
+    public IReadOnlyList<string>? Warnings { get; set; }
+}

@@ -1,0 +1,75 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>The task that a name selects for exec, copying or port forwarding.</summary>
+public sealed record TaskTargetDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public string Name { get; set; } = "";
+}
+
+/// <summary>The first message on the WebSocket of an exec.</summary>
+public sealed record ExecRequestDto
+{
+    public IReadOnlyList<string> Cmd { get; set; } = [];
+
+    /// <summary><c>NAME=value</c>, in addition to the task's variables.</summary>
+    public IReadOnlyList<string> Env { get; set; } = [];
+
+    /// <summary>Empty: the task's.</summary>
+    public string WorkingDir { get; set; } = "";
+
+    /// <summary>Empty: the task's.</summary>
+    public string User { get; set; } = "";
+
+    public bool Stdin { get; set; }
+
+    public bool Tty { get; set; }
+
+    public int Columns { get; set; } = 80;
+
+    public int Rows { get; set; } = 24;
+}
+
+/// <summary>The first message on the WebSocket of a download.</summary>
+public sealed record DownloadRequestDto
+{
+    public string Path { get; set; } = "";
+
+    public bool FollowLink { get; set; }
+}
+
+/// <summary>The first message on the WebSocket of an upload.</summary>
+public sealed record UploadRequestDto
+{
+    public string Path { get; set; } = "";
+
+    /// <summary>Of the one file or directory in the archive; empty: extract any archive into the directory.</summary>
+    public string SourceName { get; set; } = "";
+
+    public bool SourceIsDirectory { get; set; }
+
+    public bool KeepOwners { get; set; }
+}
+
+/// <summary>The first message on the WebSocket of a forwarded connection.</summary>
+public sealed record PortForwardRequestDto
+{
+    public int Port { get; set; }
+}
+
+[JsonSerializable(typeof(TaskTargetDto))]
+[JsonSerializable(typeof(ExecRequestDto))]
+[JsonSerializable(typeof(DownloadRequestDto))]
+[JsonSerializable(typeof(UploadRequestDto))]
+[JsonSerializable(typeof(PortForwardRequestDto))]
+public sealed partial class TaskAccessJson : JsonSerializerContext
+{
+    /// <summary>The WebSocket subprotocol.</summary>
+    public const string Protocol = "swarmnet.task.v1";
+
+    public static TaskAccessJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,91 @@
+using System.Text.Json.Serialization;
+using static System.Text.Json.Serialization.JsonIgnoreCondition;
+
+namespace Orchestrator.Contracts;
+
+public sealed record TaskDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public ObjectVersionDto Version { get; set; } = new();
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    public DateTimeOffset UpdatedAt { get; set; }
+
+    public string? Name { get; set; }
+
+    [JsonIgnore(Condition = Never)]
+    public IReadOnlyDictionary<string, string>? Labels { get; set; }
+
+    public TaskSpecDto Spec { get; set; } = new();
+
+    [JsonPropertyName("ServiceID")]
+    public string? ServiceId { get; set; }
+
+    [JsonIgnore(Condition = WhenWritingDefault)]
+    public int Slot { get; set; }
+
+    [JsonPropertyName("NodeID")]
+    public string? NodeId { get; set; }
+
+    public TaskStatusDto Status { get; set; } = new();
+
+    public string? DesiredState { get; set; }
+
+    /// <summary>Networks of the cluster that it has addresses on.</summary>
+    public IReadOnlyList<TaskNetworkDto>? NetworksAttachments { get; set; }
+
+    public IReadOnlyList<GenericResourceDto>? GenericResources { get; set; }
+
+    public ObjectVersionDto? JobIteration { get; set; }
+
+    /// <summary>Always null: there are no cluster volumes.</summary>
+    [JsonIgnore(Condition = Never)]
+    public IReadOnlyList<string>? Volumes { get; set; }
+}
+
+public sealed record TaskStatusDto
+{
+    public DateTimeOffset Timestamp { get; set; }
+
+    public string? State { get; set; }
+
+    public string? Message { get; set; }
+
+    public string? Err { get; set; }
+
+    /// <summary>Not in Docker's API: a remark that is no error, such as the use of a cached image.</summary>
+    public string? Notice { get; set; }
+
+    /// <summary>Not in Docker's API: risks to the task's data. <see cref="Notice"/> includes them.</summary>
+    public IReadOnlyList<string>? Warnings { get; set; }
+
+    /// <summary>Not in Docker's API: the limit that keeps an update or a drain from stopping the task.</summary>
+    public string? StopBlockedBy { get; set; }
+
+    public ContainerStatusDto? ContainerStatus { get; set; }
+
+    /// <summary>Not in Docker's API: the init containers and sidecars.</summary>
+    public IReadOnlyList<PodContainerStatusDto>? Containers { get; set; }
+
+    public PortStatusDto PortStatus { get; set; } = new();
+}
+
+public sealed record ContainerStatusDto
+{
+    [JsonPropertyName("ContainerID")]
+    public string ContainerId { get; set; } = "";
+
+    [JsonPropertyName("PID")]
+    public int Pid { get; set; }
+
+    public int ExitCode { get; set; }
+}
+
+/// <summary>Host-mode ports with the numbers that are bound.</summary>
+public sealed record PortStatusDto
+{
+    public IReadOnlyList<PortConfigDto>? Ports { get; set; }
+}

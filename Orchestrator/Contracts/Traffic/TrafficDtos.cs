@@ -1,0 +1,112 @@
+using System.Text.Json.Serialization;
+using static System.Text.Json.Serialization.JsonIgnoreCondition;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>The recent HTTP traffic to the services of one namespace, summed over all nodes.</summary>
+public sealed record TrafficDto
+{
+    /// <summary>Every service with a domain or an HTTP port.</summary>
+    public IReadOnlyList<ServiceTrafficDto> Services { get; set; } = [];
+
+    /// <summary>Names the nodes whose traffic is missing.</summary>
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+public sealed record ServiceTrafficDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public string Name { get; set; } = "";
+
+    public RequestRatesDto Rates { get; set; } = new();
+
+    public IReadOnlyList<CallerTrafficDto> Callers { get; set; } = [];
+
+    /// <summary>The names of the tasks that the circuit breaker of at least one node has ejected.</summary>
+    public IReadOnlyList<string> EjectedTasks { get; set; } = [];
+}
+
+public sealed record CallerTrafficDto
+{
+    /// <summary>
+    /// <c>gateway</c>, <c>service</c>, or <c>other</c>: containers, removed services and other namespaces together.
+    /// </summary>
+    public string Kind { get; set; } = "";
+
+    /// <summary>The service's name; for the other kinds, the kind.</summary>
+    public string Name { get; set; } = "";
+
+    public RequestRatesDto Rates { get; set; } = new();
+}
+
+/// <summary>Per second, over the last 1 to 30 seconds.</summary>
+public sealed record RequestRatesDto
+{
+    [JsonIgnore(Condition = Never)]
+    public double Requests { get; set; }
+
+    /// <summary>Responses with a status of 5xx.</summary>
+    [JsonIgnore(Condition = Never)]
+    public double Errors { get; set; }
+
+    [JsonIgnore(Condition = Never)]
+    public double Retries { get; set; }
+
+    [JsonIgnore(Condition = Never)]
+    public double Limited { get; set; }
+
+    /// <summary>The median time to the response headers. Percentiles are absent without requests.</summary>
+    public double? P50Ms { get; set; }
+
+    public double? P95Ms { get; set; }
+
+    public double? P99Ms { get; set; }
+}
+
+/// <summary>One request. A line with a <see cref="Warning"/> reports a gap instead.</summary>
+public sealed record AccessLogLineDto
+{
+    /// <summary>The end of the request, by the node's clock.</summary>
+    public DateTimeOffset Time { get; set; }
+
+    public string? Node { get; set; }
+
+    public string? Service { get; set; }
+
+    /// <summary><c>gateway</c>, the name of a service of this namespace, or <c>other</c>.</summary>
+    public string? Caller { get; set; }
+
+    public string? Client { get; set; }
+
+    public string? Method { get; set; }
+
+    public string? Scheme { get; set; }
+
+    public string? Host { get; set; }
+
+    /// <summary>Without the query.</summary>
+    public string? Path { get; set; }
+
+    public string? Protocol { get; set; }
+
+    public int? Status { get; set; }
+
+    public double? DurationMs { get; set; }
+
+    public string? Task { get; set; }
+
+    public int? Attempts { get; set; }
+
+    public string? Error { get; set; }
+
+    public string? Warning { get; set; }
+}
+
+[JsonSerializable(typeof(TrafficDto))]
+[JsonSerializable(typeof(AccessLogLineDto))]
+public sealed partial class TrafficJson : JsonSerializerContext
+{
+    public static TrafficJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,110 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>The usage of a service or node. Value i covers one step from Start + i × StepSeconds; null is a gap.
+/// </summary>
+public sealed record UsageHistoryDto
+{
+    public DateTimeOffset Start { get; set; }
+
+    public int StepSeconds { get; set; }
+
+    /// <summary>In cores.</summary>
+    [JsonPropertyName("CPU")]
+    public IReadOnlyList<double?> Cpu { get; set; } = [];
+
+    /// <summary>In bytes.</summary>
+    public IReadOnlyList<double?> Memory { get; set; } = [];
+
+    /// <summary>In bytes per second.</summary>
+    public IReadOnlyList<double?> NetworkIn { get; set; } = [];
+
+    public IReadOnlyList<double?> NetworkOut { get; set; } = [];
+
+    /// <summary>Per second.</summary>
+    public IReadOnlyList<double?> Requests { get; set; } = [];
+
+    public IReadOnlyList<double?> Tasks { get; set; } = [];
+
+    /// <summary>The largest sample of any one task. Absent for a node, like the next two.</summary>
+    [JsonPropertyName("PeakTaskCPU")]
+    public IReadOnlyList<double?>? PeakTaskCpu { get; set; }
+
+    public IReadOnlyList<double?>? PeakTaskMemory { get; set; }
+
+    /// <summary>Oldest first, at most one for each step.</summary>
+    public IReadOnlyList<UsageMarkDto>? Marks { get; set; }
+
+    /// <summary>The present reservations of one task of the service, or of all tasks on the node.</summary>
+    public AmountsDto Reserved { get; set; } = new();
+
+    /// <summary>The present limits of one task of the service, or the node's capacity.</summary>
+    public AmountsDto Limit { get; set; } = new();
+}
+
+/// <summary>The deployments and the scaling of a service during one step.</summary>
+public sealed record UsageMarkDto
+{
+    /// <summary>Of the last change.</summary>
+    public DateTimeOffset Time { get; set; }
+
+    public int Deployments { get; set; }
+
+    /// <summary>Of the last deployment.</summary>
+    public ulong? Revision { get; set; }
+
+    public int Scalings { get; set; }
+
+    /// <summary>Before the first scaling.</summary>
+    public ulong? FromReplicas { get; set; }
+
+    /// <summary>After the last scaling.</summary>
+    public ulong? ToReplicas { get; set; }
+}
+
+/// <summary>Proposed reservations and limits for one task of a service.</summary>
+public sealed record RecommendationDto
+{
+    [JsonPropertyName("ServiceID")]
+    public string ServiceId { get; set; } = "";
+
+    public string Name { get; set; } = "";
+
+    /// <summary>The time for which running tasks were sampled.</summary>
+    public long ObservedSeconds { get; set; }
+
+    /// <summary>There is less than a day of data.</summary>
+    public bool Provisional { get; set; }
+
+    /// <summary>The 90th percentile of the busiest task's CPU use, and of the daily peaks of memory.</summary>
+    public AmountsDto Typical { get; set; } = new();
+
+    public AmountsDto Peak { get; set; } = new();
+
+    public TaskSizingDto Current { get; set; } = new();
+
+    /// <summary>Absent if there is too little data.</summary>
+    public TaskSizingDto? Proposed { get; set; }
+
+    /// <summary>Why the proposal must not be applied; absent if it may be.</summary>
+    public string? Obstacle { get; set; }
+
+    public IReadOnlyList<string> Notes { get; set; } = [];
+}
+
+/// <summary>An amount of 0 is not set.</summary>
+public sealed record TaskSizingDto
+{
+    public AmountsDto Reservations { get; set; } = new();
+
+    public AmountsDto Limits { get; set; } = new();
+}
+
+[JsonSerializable(typeof(UsageHistoryDto))]
+[JsonSerializable(typeof(RecommendationDto))]
+[JsonSerializable(typeof(IReadOnlyList<RecommendationDto>))]
+public sealed partial class UsageHistoryJson : JsonSerializerContext
+{
+    public static UsageHistoryJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,57 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>Binds the project paths of a stack to nodes, before its services are created or updated.</summary>
+public sealed record PathBindRequestDto
+{
+    /// <summary>All services of the stack, as they will be sent.</summary>
+    public IReadOnlyList<ServiceSpecDto>? Services { get; set; }
+
+    /// <summary>For each absolute source to bind, its path relative to the project folder.</summary>
+    public IReadOnlyDictionary<string, string>? Paths { get; set; }
+
+    /// <summary>The project folder is on the host of the manager that receives the request.</summary>
+    public bool Local { get; set; }
+
+    /// <summary>Of a remote client. A node of this name is tried first.</summary>
+    public string? Hostname { get; set; }
+}
+
+/// <summary>The bound paths of a namespace, or those that a request has bound.</summary>
+public sealed record BoundPathsDto
+{
+    /// <summary>For each service, the newest first.</summary>
+    public IReadOnlyList<BoundPathDto> Paths { get; set; } = [];
+
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+public sealed record BoundPathDto
+{
+    /// <summary>The service may have been removed.</summary>
+    public string Service { get; set; } = "";
+
+    public string Source { get; set; } = "";
+
+    /// <summary>Relative to the project folder; empty if unknown.</summary>
+    public string Name { get; set; } = "";
+
+    /// <summary>Host name.</summary>
+    public string Node { get; set; } = "";
+
+    /// <summary>The node is the manager that responds.</summary>
+    public bool Local { get; set; }
+
+    public bool Writable { get; set; }
+
+    /// <summary>A task has run on the node, or a user has chosen it.</summary>
+    public bool Confirmed { get; set; }
+}
+
+[JsonSerializable(typeof(PathBindRequestDto))]
+[JsonSerializable(typeof(BoundPathsDto))]
+public sealed partial class PathJson : JsonSerializerContext
+{
+    public static PathJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,88 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>
+/// The one way contracts become JSON and back: Docker's names, null members left out unless Docker always shows them,
+/// unknown members ignored, names read without regard to case.
+/// </summary>
+[JsonSourceGenerationOptions(
+    PropertyNameCaseInsensitive = true,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectNullableAnnotations = true,
+    AllowDuplicateProperties = false,
+    Converters =
+    [
+        typeof(Rfc3339Converter), typeof(LenientUlongConverter), typeof(LenientLongConverter),
+        typeof(LenientUintConverter), typeof(LenientIntConverter), typeof(LenientDoubleConverter),
+        typeof(LenientBoolConverter),
+    ])]
+[JsonSerializable(typeof(ErrorDto))]
+[JsonSerializable(typeof(ServiceDto))]
+[JsonSerializable(typeof(IReadOnlyList<ServiceDto>))]
+[JsonSerializable(typeof(ServiceSpecDto))]
+[JsonSerializable(typeof(ServiceCreateResponseDto))]
+[JsonSerializable(typeof(ServiceUpdateResponseDto))]
+[JsonSerializable(typeof(TaskDto))]
+[JsonSerializable(typeof(IReadOnlyList<TaskDto>))]
+[JsonSerializable(typeof(NodeDto))]
+[JsonSerializable(typeof(IReadOnlyList<NodeDto>))]
+[JsonSerializable(typeof(NodeSpecDto))]
+[JsonSerializable(typeof(SwarmDto))]
+[JsonSerializable(typeof(SwarmSpecDto))]
+[JsonSerializable(typeof(SwarmInitDto))]
+[JsonSerializable(typeof(SwarmJoinDto))]
+[JsonSerializable(typeof(UnlockKeyDto))]
+[JsonSerializable(typeof(BackupRequestDto))]
+[JsonSerializable(typeof(RestoreRequestDto))]
+[JsonSerializable(typeof(RestoreResponseDto))]
+[JsonSerializable(typeof(RebalanceRequestDto))]
+[JsonSerializable(typeof(RebalanceDto))]
+[JsonSerializable(typeof(UsageDto))]
+[JsonSerializable(typeof(FindingDto))]
+[JsonSerializable(typeof(IReadOnlyList<FindingDto>))]
+[JsonSerializable(typeof(ServiceExplanationDto))]
+[JsonSerializable(typeof(TaskExplanationDto))]
+[JsonSerializable(typeof(NodeExplanationDto))]
+[JsonSerializable(typeof(PlacementPlanDto))]
+[JsonSerializable(typeof(IReadOnlyList<RevisionDto>))]
+[JsonSerializable(typeof(ServiceChangeDto))]
+[JsonSerializable(typeof(InfoDto))]
+[JsonSerializable(typeof(EngineVersionDto))]
+[JsonSerializable(typeof(NetworkDto))]
+[JsonSerializable(typeof(IReadOnlyList<NetworkDto>))]
+[JsonSerializable(typeof(NetworkCreateDto))]
+[JsonSerializable(typeof(NetworkCreateResponseDto))]
+[JsonSerializable(typeof(NetworkPruneResponseDto))]
+[JsonSerializable(typeof(TaskFileDto))]
+[JsonSerializable(typeof(IReadOnlyList<TaskFileDto>))]
+[JsonSerializable(typeof(TaskFileSpecDto))]
+[JsonSerializable(typeof(TaskFileCreateResponseDto))]
+[JsonSerializable(typeof(IReadOnlyList<FileVersionDto>))]
+[JsonSerializable(typeof(EventDto))]
+[JsonSerializable(typeof(WatchDto))]
+[JsonSerializable(typeof(LogLevelDto))]
+[JsonSerializable(typeof(PageTokenRequestDto))]
+[JsonSerializable(typeof(PageTokenDto))]
+[JsonSerializable(typeof(IReadOnlyList<PageTokenDto>))]
+[JsonSerializable(typeof(PageSessionDto))]
+[JsonSerializable(typeof(CommandRequestDto))]
+[JsonSerializable(typeof(CommandOutputDto))]
+[JsonSerializable(typeof(HookDto))]
+[JsonSerializable(typeof(IReadOnlyList<HookDto>))]
+[JsonSerializable(typeof(HookSpecDto))]
+[JsonSerializable(typeof(HookCreateResponseDto))]
+[JsonSerializable(typeof(IReadOnlyList<HookDeliveryDto>))]
+[JsonSerializable(typeof(CloudEventDto))]
+[JsonSerializable(typeof(ServiceHookDto))]
+[JsonSerializable(typeof(IReadOnlyList<ServiceHookDto>))]
+[JsonSerializable(typeof(ServiceHookAnswerDto))]
+[JsonSerializable(typeof(DistributionDto))]
+[JsonSerializable(typeof(LoginResponseDto))]
+[JsonSerializable(typeof(string))]
+public sealed partial class WireJson : JsonSerializerContext
+{
+    /// <summary>The same settings for a resource's own context, such as <see cref="VolumeJson"/>.</summary>
+    internal static JsonSerializerOptions CopyOptions() => new(Default.Options);
+}

@@ -1,0 +1,206 @@
+using System.Collections.Frozen;
+using System.Globalization;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Access;
+
+/// <param name="Kind">one of <see cref="PermissionCatalog.HostKinds"/></param>
+/// <param name="Setting">a noun phrase for the denial; it contains no option values, which may be passwords</param>
+internal sealed record HostNeed(string Kind, string Setting)
+{
+    public Permission Permission => new(Verb.Use, Kind);
+}
+
+/// <summary>Maps a spec to the host permissions that it needs. Pure. Unknown drivers and options need one.</summary>
+internal static class HostNeeds
+{
+    public const string Mount = "host-mount";
+    public const string Namespace = "host-namespace";
+    public const string ProcessRuntime = "process-runtime";
+
+    private const string Privileged = "privileged";
+    private const string Capability = "capability";
+    private const string Device = "device";
+    private const string HostPort = "host-port";
+    private const uint LastSystemPort = 1023;
+    private const uint Http = 80;
+    private const uint Https = 443;
+
+    /// <summary>Every container has these, so adding them back after dropping all gains nothing.</summary>
+    private static readonly FrozenSet<string> DefaultCapabilities = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase, "AUDIT_WRITE", "CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "MKNOD",
+        "NET_BIND_SERVICE", "NET_RAW", "SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT");
+
+    private static readonly FrozenSet<string> LocalLogOptions = FrozenSet.Create(
+        StringComparer.Ordinal, "compress", "env", "env-regex", "labels", "labels-regex", "max-buffer-size", "max-file",
+        "max-size", "mode", "tag");
+
+    /// <summary>The kernel keeps these for each network, IPC or UTS namespace.</summary>
+    private static readonly string[] NamespacedSysctls =
+        ["net.", "fs.mqueue.", "kernel.shm", "kernel.msg", "kernel.sem", "kernel.domainname"];
+
+    /// <summary>Docker's plain API, and swarmnet's listeners with their default or documented ports.</summary>
+    private static readonly uint[] DaemonPorts =
+        [2375, Defaults.ApiPort, Defaults.ClusterPort, Defaults.PagePort, 9323, 9324];
+
+    /// <param name="apiPort">of this manager's TLS listener, if it has one</param>
+    public static IEnumerable<HostNeed> Of(ServiceSpec spec, StateSnapshot state, int? apiPort) =>
+    [
+        .. OfContainer(spec),
+        .. spec.Template.PodContainers().SelectMany(member => OfContainer(spec.ViewOf(member))
+            .Select(need => need with { Setting = $"{need.Setting} in container {member.Name}" })),
+        .. spec.Template.Networks.Select(attachment => OfAttachment(attachment, state)).OfType<HostNeed>(),
+        .. OfLogs(spec.Template.LogDriver),
+        .. OfReservations(spec.Template.Resources?.Reservations, state),
+        .. OfPorts(spec.Endpoint?.Ports ?? [], state, apiPort),
+        .. OfDomains(spec, state, apiPort),
+    ];
+
+    /// <summary>Other drivers attach to the host's interfaces, and their options configure them.</summary>
+    public static HostNeed? Of(NetworkSpec network) => network.Driver == NetworkSpec.Overlay
+        ? null
+        : new(Namespace, $"the node-local network {network.Name} (driver {network.Driver})");
+
+    private static IEnumerable<HostNeed> OfContainer(ServiceSpec spec) =>
+    [
+        .. spec.Template.Container.Mounts.Select(OfMount).OfType<HostNeed>(),
+        .. OfProcess(spec.Template.Container),
+        .. OfProfiles(spec.Template.Container.Profiles),
+        .. OfOptions(spec),
+    ];
+
+    private static HostNeed? OfMount(Mount mount) => mount switch
+    {
+        _ when mount.IsScratch() => null,
+        { Type: MountType.Bind, Source: "/var/run/docker.sock" or "/run/docker.sock" } =>
+            new("docker-socket", $"the Docker socket at {mount.Target}"),
+        { Type: MountType.Bind } => new(Mount, $"a bind mount of {mount.Source}"),
+        { Volume.Driver.Name: not (null or "" or "local") and var driver } =>
+            new(Mount, $"the volume driver {driver} at {mount.Target}"),
+        { Volume.Driver.Options.IsEmpty: false } => new(Mount, $"volume driver options at {mount.Target}"),
+        _ => null,
+    };
+
+    private static IEnumerable<HostNeed> OfProcess(ContainerSpec container)
+    {
+        foreach (var name in container.CapabilityAdd)
+            if (!DefaultCapabilities.Contains(
+                name.StartsWith("CAP_", StringComparison.OrdinalIgnoreCase) ? name["CAP_".Length..] : name))
+                yield return new(Capability, $"the added capability {name}");
+        if (container.OomScoreAdj < 0)
+            yield return new(Capability, "a negative OomScoreAdj");
+        foreach (var limit in container.Ulimits)
+            if (limit.Hard != 0 && limit.Name.ToUpperInvariant() is "RTPRIO" or "NICE")
+                yield return new(Capability, $"the ulimit {limit.Name}");
+        foreach (var name in container.Sysctls.Keys.Where(name => !IsNamespaced(name)))
+            yield return new(Privileged, $"the sysctl {name}");
+    }
+
+    private static bool IsNamespaced(string sysctl) =>
+        NamespacedSysctls.Any(prefix => sysctl.StartsWith(prefix, StringComparison.Ordinal))
+        && sysctl.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
+
+    private static IEnumerable<HostNeed> OfProfiles(SecurityProfiles? profiles)
+    {
+        if (profiles?.Seccomp is SeccompMode.Unconfined)
+            yield return new(Privileged, "seccomp=unconfined");
+        if (profiles?.Seccomp is SeccompMode.Custom)
+            yield return new(Privileged, "a custom seccomp profile");
+        if (profiles?.AppArmor is AppArmorMode.Disabled)
+            yield return new(Privileged, "apparmor=unconfined");
+        if (profiles?.SeLinux is not null)
+            yield return new(Privileged, "SELinux options");
+    }
+
+    private static IEnumerable<HostNeed> OfOptions(ServiceSpec spec)
+    {
+        if (ServiceOptions.Privileged.Of(spec))
+            yield return new(Privileged, "privileged containers");
+        if (ServiceOptions.AppArmorProfile.Of(spec) is { Length: > 0 } profile)
+            yield return new(Privileged, $"the AppArmor profile {profile}");
+        if (ServiceOptions.HostPid.Of(spec))
+            yield return new(Namespace, "the host's PID namespace");
+        foreach (var device in ServiceOptions.Devices.Of(spec))
+            yield return new(Device, $"the device {device.Source}");
+    }
+
+    private static HostNeed? OfAttachment(NetworkAttachment attachment, StateSnapshot state) =>
+        attachment.Network is NodeNetworks.Host or NodeNetworks.Bridge
+            ? new(Namespace, $"the network {attachment.Network}")
+        : !attachment.DriverOptions.IsEmpty ? new(Namespace, "network driver options")
+        : state.Network(new NetworkId(attachment.Network)) is { } network ? Of(network.Spec)
+        : null;
+
+    /// <summary>The engine runs a log driver as root, with the host's network, sockets and credentials.</summary>
+    private static IEnumerable<HostNeed> OfLogs(DriverConfig? driver)
+    {
+        if (driver is { Name: not ("" or "json-file" or "local" or "none") })
+            yield return new(Namespace, $"the log driver {driver.Name}");
+        else if (driver?.Options.Keys.FirstOrDefault(option => !LocalLogOptions.Contains(option)) is { } option)
+            yield return new(Namespace, $"the log option {option}");
+    }
+
+    /// <summary>A node that joins later may offer an unknown kind as devices.</summary>
+    private static IEnumerable<HostNeed> OfReservations(NodeResources? reserved, StateSnapshot state)
+    {
+        foreach (var wanted in (reserved?.Generic ?? []).Where(one => one.Count != 0))
+        {
+            var offers = state.Nodes.Values.SelectMany(node => node.Description.Resources.Generic)
+                .Where(offered => offered.Kind == wanted.Kind).ToList();
+            if (offers.Count == 0)
+                yield return new(Device, $"the generic resource {wanted.Kind}, which no node offers yet");
+            else if (offers.Exists(offered => DevicePath.Is(offered.Unit)))
+                yield return new(Device, $"the devices of the generic resource {wanted.Kind}");
+        }
+    }
+
+    private static IEnumerable<HostNeed> OfPorts(ImmutableArray<PortConfig> ports, StateSnapshot state, int? apiPort)
+    {
+        if (ports.All(port => port.Published == 0))
+            return [];
+        uint[] reserved = [.. ClusterPorts(state), (uint)(apiPort ?? 0)];
+        return ports.Select(port => OfPort(port, reserved)).OfType<HostNeed>();
+    }
+
+    /// <summary>The gateway takes both web ports of every node, and gets a certificate for each host.</summary>
+    private static IEnumerable<HostNeed> OfDomains(ServiceSpec spec, StateSnapshot state, int? apiPort)
+    {
+        if (!GatewayOptions.Domains.IsSet(spec))
+            yield break;
+        if (ClusterPorts(state).Append((uint)(apiPort ?? 0)).FirstOrDefault(own => own is Http or Https)
+            is > 0 and var port)
+            yield return new(HostPort, $"a domain, which takes port {port} from the cluster's own listener");
+        foreach (var address in state.Access?.Addresses ?? [])
+        {
+            var host = DomainName.Parse(address.Split(':')[0]);
+            if (host is not null && GatewayOptions.RoutesOf(spec).Any(route => DomainName.Covers(route.Host, host)))
+                yield return new(HostPort, $"a domain that matches the API's address {host}");
+        }
+    }
+
+    private static HostNeed? OfPort(PortConfig port, uint[] reserved)
+    {
+        var (first, last) = (port.Published, Math.Max(port.Published, port.PublishedEnd));
+        if (first == 0)
+            return null;
+        var isWeb = first == last && first is Http or Https;
+        return (first <= LastSystemPort && !isWeb) || reserved.Any(own => own >= first && own <= last)
+            ? new(HostPort, first == last ? $"the published port {first}" : $"the published ports {first}-{last}")
+            : null;
+    }
+
+    private static IEnumerable<uint> ClusterPorts(StateSnapshot state) =>
+    [
+        .. DaemonPorts,
+        (uint)(state.Cluster?.Spec.DataPort ?? Defaults.DataPort),
+        (uint)(state.Cluster?.Spec.DataPort ?? Defaults.DataPort) + 1, // VXLAN inside WireGuard
+        .. state.Nodes.Values.Where(node => node.ManagerAddress.Length > 0).Select(node => PortOf(node.ManagerAddress)),
+        // The API may be behind a load balancer's port 443, which is not a port of the nodes.
+        .. (state.Access?.Addresses ?? []).Select(PortOf).Where(number => number != Https),
+    ];
+
+    private static uint PortOf(string address) => uint.TryParse(
+        address.AsSpan(address.LastIndexOf(':') + 1), CultureInfo.InvariantCulture, out var port) ? port : 0;
+}

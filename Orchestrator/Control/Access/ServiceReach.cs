@@ -1,0 +1,85 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Access;
+
+/// <summary>Finds the specs, nodes and other services that the control of a service extends to. Pure.</summary>
+internal static class ServiceReach
+{
+    /// <summary>The specs in use, and those of tasks that are still stopping.</summary>
+    public static IEnumerable<ServiceSpec> SpecsInUse(StateSnapshot state, Service service) =>
+        InUse.SpecsOf(state, service).Union<ServiceSpec>(
+            LiveTasks(state, service).Where(task => task.Revision != service.TemplateRevision).Select(state.SpecOf),
+            ReferenceEqualityComparer.Instance);
+
+    /// <summary>The host access that a task has through its node, and that its spec does not show.</summary>
+    public static IEnumerable<HostNeed> NeedsOnNode(StateSnapshot state, ServiceTask task)
+    {
+        if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
+            yield break;
+        if (node.Runtime == NodeDescription.ProcessRuntime)
+            yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
+        var spec = state.SpecOf(task);
+        // The agent refuses such volumes to a restricted task, and its author must be able to correct the service.
+        if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
+            yield break;
+        var tracked = VolumeMounts.Of(state, task);
+        foreach (var mount in spec.Template.AllMounts())
+        {
+            if (mount is not { Type: MountType.Volume, Source.Length: > 0 } || mount.IsScratch())
+                continue;
+            var name = tracked.FirstOrDefault(one => one.Mount.Source == mount.Source)?.Name;
+            if (name is null || node.Volumes?.Covers(name) != true)
+                yield return new(HostNeeds.Mount,
+                    $"the volume {mount.Source}, whose driver options {node.Hostname} does not report");
+            else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 })
+                yield return new(HostNeeds.Mount, $"the volume {name}, which has driver options on {node.Hostname}");
+        }
+    }
+
+    /// <summary>The services whose network or volumes this one shares, or may come to share.</summary>
+    /// <remarks>A service can be named like another's id. It hides the other one only until it is removed.</remarks>
+    public static IEnumerable<Service> Sources(StateSnapshot state, Service service)
+    {
+        foreach (var name in SourceNames(state, service))
+        {
+            var view = state.In(service.Namespace);
+            if (view.ServiceNamed(name) is { } named)
+                yield return named;
+            if (view.Service(new ServiceId(name)) is { } identified)
+                yield return identified;
+        }
+    }
+
+    /// <summary>The services that share this one's network or volumes, or wait to.</summary>
+    public static IEnumerable<Service> Sidecars(StateSnapshot state, Service service)
+    {
+        var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name))
+            .Concat(state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Key)))
+            .Select(claim => state.Revisions.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value));
+        foreach (var id in candidates.Distinct())
+            if (state.Service(id) is { } other && SourceNames(state, other).Any(name =>
+                name == service.Key || name.Equals(service.Spec.Name, StringComparison.OrdinalIgnoreCase)))
+                yield return other;
+        foreach (var sharer in LiveTasks(state, service).SelectMany(task => state.SharersOf(task.Id).Values))
+            if (!sharer.Status.State.IsTerminal() && state.Service(sharer.ServiceId) is { } other)
+                yield return other;
+    }
+
+    /// <returns>the first service, then all that <paramref name="next"/> leads to</returns>
+    public static List<Service> Closure(Service first, Func<Service, IEnumerable<Service>> next)
+    {
+        List<Service> found = [first];
+        HashSet<ServiceId> seen = [first.Id];
+        for (var at = 0; at < found.Count; at++)
+            found.AddRange(next(found[at]).Where(service => seen.Add(service.Id)));
+        return found;
+    }
+
+    private static IEnumerable<ServiceTask> LiveTasks(StateSnapshot state, Service service) =>
+        state.TasksOf(service.Id).Values.Where(task => !task.Status.State.IsTerminal());
+
+    private static IEnumerable<string> SourceNames(StateSnapshot state, Service service) =>
+        SpecsInUse(state, service).SelectMany(spec => Dependencies.Of(spec)).Select(dependency => dependency.Service);
+}

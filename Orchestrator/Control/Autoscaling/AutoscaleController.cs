@@ -1,0 +1,162 @@
+using Orchestrator.Control.Autoscaling.Forecasting;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Autoscaling;
+
+/// <summary>
+/// Evaluates each autoscaled service once a second. It writes when the count changes, and when a lasting obstacle
+/// begins or ends. The windows are kept in memory, so they restart with each leader.
+/// </summary>
+public sealed class AutoscaleController : IController
+{
+    /// <summary>Usage reports after which the samples show how the remaining tasks share the load.</summary>
+    private const int SettlingReports = 3;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    /// <summary>An obstacle, or its end, is recorded once it has lasted this long.</summary>
+    private static readonly TimeSpan Lasting = TimeSpan.FromSeconds(30);
+
+    /// <summary>After a longer pause, or a jump of the clock, the windows lack data and restart.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<string, Tracked> _tracked = new(StringComparer.Ordinal);
+
+    public string Name => "autoscaler";
+
+    public TableSet Watches { get; } = new(Table.Services, Table.Autoscalers);
+
+    /// <summary>The highest count that the quota of a service's namespace allows.</summary>
+    public Func<StateSnapshot, Service, int> Quota { get; init; } = static (_, _) => int.MaxValue;
+
+    /// <summary>The latest result of a service's query. It must not block.</summary>
+    public Func<Service, QueryResult> Query { get; init; } = static _ => QueryResult.Failed("queries are not run");
+
+    /// <summary>The replicas that the forecast wants now, or 0. Called only with <c>predict=true</c>.</summary>
+    public Func<ReconcileContext, Service, int> Floor { get; init; } = static (_, _) => 0;
+
+    /// <summary>The forecast's numbers for a decision's message. Called only with <c>predict=true</c>.</summary>
+    public Func<ReconcileContext, Service, string> ForecastText { get; init; } = static (_, _) => "no forecast";
+
+    /// <summary>A node needs a task of the service. Only a policy with <c>min=0</c> reads that.</summary>
+    public void Request(string key) => _tracked.GetValueOrDefault(key)?.Idle.Request();
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    {
+        var state = change.Snapshot;
+        var changed = change.Keys is { } keys && state.Level == before.Level
+            ? keys.Select(key => key.Key)
+            : state.Services.Keys.Concat(state.All(StoredKinds.Autoscalers).Keys);
+        return changed.Where(key => _tracked.ContainsKey(key) || state.AutoscalerOf(new(key)) is not null
+            || (state.Service(new(key)) is { } service && state.PolicyOf(service) is not null));
+    }
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var (state, now) = (context.State, context.Now);
+        var (service, record) = (state.Service(new(key)), state.AutoscalerOf(new(key)));
+        if (service is null || state.PolicyOf(service) is not { } policy)
+        {
+            _tracked.Remove(key);
+            Change[] conditions = service is null ? [] : [Change.Require(service)];
+            return new(record is null ? [] : [Transaction.Of([.. conditions, Change.Delete(record)])], null);
+        }
+        var (stored, current) = (record?.Replicas ?? (int)service.Spec.Mode.Replicas, (int)state.ReplicasOf(service));
+        var tracked = Track(service, policy, record, now);
+        var decision = stored == current
+            ? Evaluate(context, service, policy, tracked, current)
+            : new() { At = now, From = stored, To = current, Desired = current, Cause = ScalingCause.Bounds };
+        var obstacle = ObstacleOf(decision);
+        if (obstacle != tracked.Obstacle)
+            (tracked.Obstacle, tracked.ObstacleSince) = (obstacle, now);
+        var isNews = decision.To != decision.From
+            || (obstacle != ObstacleOf(record?.Decisions.LastOrDefault()) && now - tracked.ObstacleSince >= Lasting);
+        if (!isNews)
+            return new([], now + Interval);
+        var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
+        return new([Write(state, service, record, decision with { Message = message })], now + Interval);
+    }
+
+    private ScalingDecision Evaluate(
+        ReconcileContext context, Service service, AutoscalePolicy policy, Tracked tracked, int current)
+    {
+        var (state, now) = (context.State, context.Now);
+        var query = policy.HasQuery ? Query(service) : QueryResult.Failed("");
+        var readings = ServiceReadings.Of(state, service, context.Usage, query, now);
+        var decision = tracked.Scaler.Decide(new(now, current, readings)
+        {
+            Floor = policy.Predicts ? Floor(context, service) : 0,
+            IsUpdating = service.UpdateStatus is { IsUnderWay: true },
+            Zero = policy.Min > 0 ? ZeroDemand.None : tracked.Idle.Next(state, service, context.Usage, now),
+        });
+        if (decision.To > 0 && decision.To < current && HasJustScaledDown(context, service))
+            return decision with { To = current, Limit = ScalingLimit.Stabilization };
+        return decision.To > current && Math.Max(Quota(state, service), current) is var most && most < decision.To
+            ? decision with { To = most, Limit = ScalingLimit.Quota }
+            : decision;
+    }
+
+    /// <summary>With a short window, the same low samples would shrink the smaller count again each second.</summary>
+    private static bool HasJustScaledDown(ReconcileContext context, Service service) =>
+        context.State.AutoscalerOf(service.Id)?.Decisions.LastOrDefault(one => one.To < one.From) is { } last
+        && (context.Now - last.At).Duration() < SettlingReports * context.Usage.Period;
+
+    private Tracked Track(Service service, AutoscalePolicy policy, AutoscaleRecord? record, DateTimeOffset now)
+    {
+        var text = AutoscaleOptions.Policy.TextIn(service.Spec)!;
+        if (!_tracked.TryGetValue(service.Key, out var tracked) || tracked.Policy != text
+            || now < tracked.At || now - tracked.At > LongestPause)
+        {
+            _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ObstacleSince = now };
+            // Another leader's clock may have been ahead.
+            foreach (var decision in (record?.Decisions ?? []).Where(decision => decision.At <= now))
+                tracked.Scaler.Remember(decision);
+        }
+        tracked.At = now;
+        return tracked;
+    }
+
+    /// <summary>Identifies what an operator may have to resolve; empty if there is nothing.</summary>
+    private static string ObstacleOf(ScalingDecision? decision) => decision is null ? ""
+        : (decision.Limit is ScalingLimit.Maximum or ScalingLimit.Quota ? decision.Limit.ToString() : "")
+            + string.Concat(decision.Metrics.Select(metric => metric.Problem));
+
+    private static Transaction Write(
+        StateSnapshot state, Service service, AutoscaleRecord? old, ScalingDecision decision)
+    {
+        var earlier = (old?.Decisions ?? []).Where(one => one.From != one.To);
+        var record = new AutoscaleRecord
+        {
+            ServiceId = service.Id,
+            Meta = old?.Meta.Touched(decision.At) ?? ObjectMeta.New(decision.At),
+            Namespace = service.Namespace,
+            Replicas = decision.To,
+            StartTime = TaskStartTime.Of(state, service.Id),
+            Port = decision is { From: > 0, To: 0 } ? TargetPorts.ToRemember(state, service) : old?.Port,
+            Decisions = [.. earlier.Append(decision).TakeLast(AutoscaleRecord.KeptDecisions)],
+        };
+        List<Change> changes = [Change.Require(service), old is null ? Change.Create(record) : Change.Update(record)];
+        // Writes that are charged to a quota conflict on the namespace's row.
+        if (decision.To > decision.From
+            && state.All(StoredKinds.Namespaces).TryGetValue(Namespaces.FromStored(service.Namespace), out var space))
+            changes.Add(space.Quota.IsUnlimited ? Change.Require(space) : Change.Update(space));
+        return new Transaction { Changes = [.. changes], At = decision.At };
+    }
+
+    private sealed class Tracked(string policy, Autoscaler scaler)
+    {
+        public string Policy => policy;
+
+        public Autoscaler Scaler => scaler;
+
+        public IdleTimer Idle { get; } = new();
+
+        public DateTimeOffset At { get; set; }
+
+        public string Obstacle { get; set; } = "";
+
+        public DateTimeOffset ObstacleSince { get; set; }
+    }
+}

@@ -1,0 +1,137 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Autoscaling;
+
+/// <param name="Current">the count in effect, with tasks that are not ready yet</param>
+/// <param name="Readings">one for each target of the policy</param>
+public sealed record ScalingInput(DateTimeOffset Now, int Current, ImmutableArray<MetricReading> Readings)
+{
+    /// <summary>The replicas that a forecast wants now; 0 without one.</summary>
+    public int Floor { get; init; }
+
+    /// <summary>Tasks are being replaced, which holds back scaling down.</summary>
+    public bool IsUpdating { get; init; }
+
+    /// <summary>Only read with a minimum of 0.</summary>
+    public ZeroDemand Zero { get; init; }
+}
+
+/// <summary>What the requests of a service with a minimum of 0 call for.</summary>
+public enum ZeroDemand
+{
+    /// <summary>A service at zero stays there, and any other keeps at least one task.</summary>
+    None,
+
+    /// <summary>The service may go to zero now.</summary>
+    Idle,
+
+    /// <summary>The service must have a task now.</summary>
+    Wanted,
+}
+
+/// <summary>
+/// The algorithm of Kubernetes' HorizontalPodAutoscaler for one service and one policy. It remembers recent
+/// recommendations and changes. A new instance does not scale down before it has seen a whole window of data.
+/// </summary>
+public sealed class Autoscaler(AutoscalePolicy policy)
+{
+    /// <summary>Data that is missing for this long restarts the window for scaling down.</summary>
+    private static readonly TimeSpan LongGap = TimeSpan.FromSeconds(15);
+
+    private readonly SlidingMaximum _highest = new(policy.Down.Window);
+
+    /// <summary>Holds negated counts.</summary>
+    private readonly SlidingMaximum _lowest = new(policy.Up.Window);
+
+    private readonly ScalingRates _rates = new(policy);
+    private ScalingInput? _last;
+    private DateTimeOffset? _missingSince = DateTimeOffset.MinValue;
+
+    /// <summary>Counts a change from before this instance existed against the rates. Call it oldest first.</summary>
+    public void Remember(ScalingDecision decision) => _rates.Add(decision.At, decision.To - decision.From);
+
+    /// <summary>
+    /// Time must not run backwards. The result need not be applied: a change counts once the next input shows it.
+    /// </summary>
+    public ScalingDecision Decide(ScalingInput input)
+    {
+        if (_last is not null)
+            _rates.Add(_last.Now, input.Current - _last.Current);
+        else if (policy.Up.Window > TimeSpan.Zero)
+            _lowest.Add(input.Now, -input.Current);
+        _last = input;
+        var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
+        return decision.To > policy.Max ? decision with { To = policy.Max, Limit = ScalingLimit.Maximum }
+            : decision.To < policy.Min ? decision with { To = policy.Min, Limit = ScalingLimit.Minimum }
+            : decision;
+    }
+
+    private ScalingDecision FromZero(ScalingInput input)
+    {
+        _missingSince = DateTimeOffset.MinValue;
+        var (cause, desired) = input.Floor > 0 ? (ScalingCause.Forecast, input.Floor)
+            : input.Zero == ZeroDemand.Wanted ? (ScalingCause.Request, 1)
+            : (ScalingCause.Idle, 0);
+        var (allowed, limit) = policy.Up.Select == RateSelection.Disabled
+            ? (0, ScalingLimit.Disabled)
+            : (_rates.Limit(input.Now, 0, desired), ScalingLimit.Rate);
+        // The first task is never held back, because requests wait for it.
+        var to = Math.Min(desired, Math.Max(allowed, 1));
+        return new()
+        {
+            At = input.Now, To = to, Desired = desired, Cause = cause, Limit = to < desired ? limit : ScalingLimit.None,
+        };
+    }
+
+    private ScalingDecision FromMetrics(ScalingInput input)
+    {
+        var (now, current) = (input.Now, input.Current);
+        ImmutableArray<MetricVerdict> metrics = [.. input.Readings.Select(reading => reading.Judge(policy, current))];
+        var measured = metrics.Select(metric => metric.Replicas).DefaultIfEmpty().Max();
+        var lacksData = metrics.Any(metric => metric.Problem.Length > 0);
+        var decision = new ScalingDecision
+        {
+            At = now, From = current, Metrics = metrics, Desired = Math.Max(measured, input.Floor),
+            Cause = input.Floor > measured ? ScalingCause.Forecast : ScalingCause.Metrics,
+        };
+        var stable = Stabilize(input, measured, lacksData);
+        if (policy.Min == 0 && input is { Zero: ZeroDemand.Idle, Floor: 0, IsUpdating: false } && measured <= 1
+            && !lacksData && policy.Down.Select != RateSelection.Disabled)
+            return decision with { To = 0, Desired = 0, Cause = ScalingCause.Idle };
+
+        // Each step may move the count toward the current one; the last step that did is the limit.
+        decision = decision with { To = decision.Desired };
+        Limit(Math.Max(decision.To, Math.Max(policy.Min, 1)), ScalingLimit.Minimum);
+        Limit(Math.Min(decision.To, policy.Max), ScalingLimit.Maximum);
+        if (lacksData && decision.Desired <= current)
+            return decision with { To = current, Limit = ScalingLimit.MissingData };
+        Limit(decision.To > current ? Math.Min(decision.To, stable) : Math.Max(decision.To, Math.Min(stable, current)),
+            ScalingLimit.Stabilization);
+        if (input.IsUpdating)
+            Limit(Math.Max(decision.To, current), ScalingLimit.Update);
+        var rules = decision.To > current ? policy.Up : policy.Down;
+        if (rules.Select == RateSelection.Disabled)
+            Limit(current, ScalingLimit.Disabled);
+        Limit(_rates.Limit(now, current, decision.To), ScalingLimit.Rate);
+        return decision;
+
+        void Limit(int count, ScalingLimit limit) =>
+            decision = count == decision.To ? decision : decision with { To = count, Limit = limit };
+    }
+
+    /// <summary>The count nearest to the current one that all recommendations within the windows agree on.</summary>
+    private int Stabilize(ScalingInput input, int measured, bool lacksData)
+    {
+        var (now, current) = (input.Now, input.Current);
+        if (now - _missingSince >= LongGap)
+            _highest.Add(now, current);
+        _missingSince = lacksData ? _missingSince ?? now : null;
+        // Without data the current count stands in for a metric, which is no evidence that it is needed.
+        if (!lacksData || measured > current)
+            _highest.Add(now, measured);
+        // Tasks that a forecast starts stay for a window. A forecast that only keeps tasks ends with the load.
+        _highest.Add(now, input.Floor > current ? input.Floor : 0);
+        _lowest.Add(now, -measured);
+        return Math.Max(Math.Min(Math.Max(current, -_lowest.At(now)), _highest.At(now)), input.Floor);
+    }
+}

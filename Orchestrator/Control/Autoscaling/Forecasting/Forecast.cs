@@ -1,0 +1,50 @@
+using Orchestrator.Control.Usage;
+
+namespace Orchestrator.Control.Autoscaling.Forecasting;
+
+public enum ForecastModel
+{
+    /// <summary>There is too little history to test a model.</summary>
+    None = 0,
+    Trend = 1,
+    Daily = 2,
+    Weekly = 3,
+}
+
+/// <summary>The next steps of one metric, from the model with the smallest error in a back-test.</summary>
+/// <param name="Error">the model's recent mean absolute error, in the metric's unit</param>
+/// <param name="NaiveError">the smallest error of a forecast without trend or pattern, over the same steps</param>
+/// <param name="Lead">the time that a new task needs to start</param>
+/// <param name="Next">the last step of the history, and then the forecast</param>
+public sealed record Forecast(ForecastModel Model, double Error, double NaiveError, TimeSpan Lead, UsageSeries Next)
+{
+    /// <summary>The best of several models is often slightly better than the naive forecast by chance.</summary>
+    public const double RequiredErrorRatio = 0.95;
+
+    /// <summary>Load does not arrive at the same minute every day.</summary>
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(75);
+
+    public bool BeatsNaive => Model != ForecastModel.None && Error < RequiredErrorRatio * NaiveError;
+
+    /// <summary>
+    /// The highest value until shortly after a task created now is ready. The present is left to the measurements, so
+    /// that the forecast does not delay scaling down.
+    /// </summary>
+    /// <returns>null if the forecast does not cover that time</returns>
+    public double? PeakAt(DateTimeOffset now)
+    {
+        var from = (now + Margin - Next.Start) / Next.Step;
+        var until = from + (Lead / Next.Step);
+        if (from < 1 || until + 1 >= Next.Values.Length)
+            return null;
+        var (values, last) = (Next.Values, (int)until);
+        var peak = float.NaN;
+        for (var step = (int)from; step <= last; step++)
+            peak = float.MaxNumber(peak, values[step]);
+        // A mean between those of its neighbours can hide a jump, and then shows how early in the step it happens.
+        var (before, after) = (values[last - 1], values[last + 1]);
+        if (after > before && until - last >= (after - values[last]) / (after - before))
+            peak = float.MaxNumber(peak, after);
+        return float.IsFinite(peak) ? peak : null;
+    }
+}

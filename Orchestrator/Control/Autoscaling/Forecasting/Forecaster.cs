@@ -1,0 +1,197 @@
+using Orchestrator.Control.Usage;
+
+namespace Orchestrator.Control.Autoscaling.Forecasting;
+
+/// <summary>
+/// Tests each model on the last week, giving it only the values that were known at each step, and forecasts with the
+/// best one. Medians keep one-off spikes out of the models.
+/// </summary>
+public static class Forecaster
+{
+    public static readonly TimeSpan Step = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan History = TimeSpan.FromDays(14);
+    public static readonly TimeSpan MaxLead = TimeSpan.FromMinutes(30);
+
+    // In steps.
+    private const int Day = 288;
+    private const int Week = 7 * Day;
+    private const int MinTestedSteps = 24;
+    private const int ErrorHalfLife = 2 * Day;
+    private const int LevelWindow = 7;
+    private const int TrendWindow = 5;
+
+    /// <summary>A forecast outlasts one late refresh, and then expires.</summary>
+    private const int SpareSteps = 3;
+
+    /// <summary>The shares of the latest deviation from a pattern that may be expected to persist.</summary>
+    private static readonly float[] Persistences = [0, 0.5f, 1];
+
+    /// <summary>Predicts the value at <paramref name="target"/> from those up to <paramref name="origin"/>.</summary>
+    private delegate float Predictor(int origin, int target);
+
+    /// <param name="history">at <see cref="Step"/>, ending with the latest complete step</param>
+    /// <param name="lead">the time that a new task needs to start; limited to <see cref="MaxLead"/></param>
+    public static Forecast Fit(UsageSeries history, TimeSpan lead)
+    {
+        ArgumentOutOfRangeException.ThrowIfNotEqual(history.Step, Step);
+        lead = TimeSpan.FromTicks(Math.Clamp(lead.Ticks, 0, MaxLead.Ticks));
+        var values = new float[history.Values.Length];
+        for (var step = 0; step < values.Length; step++)
+            values[step] = history.Values[step] is >= 0 and <= float.MaxValue ? history.Values[step] : float.NaN;
+        var horizon = (int)(lead.Ticks / Step.Ticks) + 2;
+        var next = new UsageSeries(history.Start + (Step * (values.Length - 1)), Step, []);
+        var test = new BackTest(values, horizon);
+        if (test.Steps < MinTestedSteps)
+            return new(ForecastModel.None, 0, 0, lead, next);
+
+        var ahead = horizon + SpareSteps;
+        var mean = values.Where(float.IsFinite).Average();
+        // On noise, any model beats the last value merely by returning to the mean.
+        var naiveError = Persistences.Min(persistence =>
+            test.ErrorOf((origin, _) => float.Lerp(mean, values[origin], persistence)));
+        var best = Candidates(values, mean, test.FirstOrigin, ahead)
+            .Select(candidate => (Candidate: candidate, Error: test.ErrorOf(candidate.Predict)))
+            .MinBy(tested => tested.Error);
+        var last = values.Length - 1;
+        return new(best.Candidate.Model, best.Error, naiveError, lead, next with
+        {
+            Values =
+            [
+                values[last], .. Enumerable.Range(last + 1, ahead).Select(step => best.Candidate.Predict(last, step)),
+            ],
+        });
+    }
+
+    private static IEnumerable<Candidate> Candidates(float[] values, float mean, int firstOrigin, int ahead)
+    {
+        yield return new(ForecastModel.Trend, (origin, target) => Trend(values, origin, target));
+
+        // Keeps the ratio of two values near zero from scaling a whole pattern.
+        var damping = Math.Max(0.05f * mean, 1e-9f);
+        // Seven days outvote a weekend. Three follow a new schedule, such as daylight saving time, after two days.
+        (ForecastModel Model, Func<int, float> At)[] patterns =
+        [
+            (ForecastModel.Daily, step => MedianOfDays(values, step, 7)),
+            (ForecastModel.Daily, step => MedianOfDays(values, step, 3)),
+            (ForecastModel.Weekly, step => WeekBefore(values, step)),
+        ];
+        foreach (var (model, at) in patterns)
+        {
+            var pattern = new float[values.Length + ahead];
+            for (var step = Math.Max(0, firstOrigin - LevelWindow); step < pattern.Length; step++)
+                pattern[step] = at(step);
+            var levels = Levels(values, pattern, firstOrigin, damping);
+            foreach (var persistence in Persistences)
+            {
+                yield return new(model, (origin, target) =>
+                {
+                    var deviation = values[origin] - (levels[origin] * pattern[origin]);
+                    var persisting = float.IsNaN(deviation) ? 0 : persistence * deviation;
+                    return Math.Max(0, (levels[origin] * pattern[target]) + persisting);
+                });
+            }
+        }
+    }
+
+    private static float Trend(float[] values, int origin, int target)
+    {
+        Span<float> changes = stackalloc float[TrendWindow];
+        for (var back = 0; back < changes.Length; back++)
+            changes[back] = At(values, origin - back) - At(values, origin - back - 1);
+        return Math.Max(0, values[origin] + (LowerMedian(changes, atLeast: 3) * (target - origin)));
+    }
+
+    private static float MedianOfDays(float[] values, int step, int days)
+    {
+        Span<float> earlier = stackalloc float[days];
+        for (var day = 0; day < days; day++)
+            earlier[day] = At(values, step - ((day + 1) * Day));
+        return LowerMedian(earlier, atLeast: 2);
+    }
+
+    /// <summary>A single week cannot outvote a spike, so the other days at the same time limit the value.</summary>
+    private static float WeekBefore(float[] values, int step)
+    {
+        var highest = float.NaN;
+        for (var other = step - Day; other >= 0; other -= Day)
+        {
+            if (other != step - Week)
+                highest = float.MaxNumber(highest, values[other]);
+        }
+        return Math.Min(At(values, step - Week), 1.5f * highest);
+    }
+
+    /// <summary>For each step, the recent ratio of the values to the pattern. It follows a level shift.</summary>
+    private static float[] Levels(float[] values, float[] pattern, int firstOrigin, float damping)
+    {
+        var levels = new float[values.Length];
+        Span<float> ratios = stackalloc float[LevelWindow];
+        for (var step = firstOrigin; step < levels.Length; step++)
+        {
+            for (var back = 0; back < ratios.Length; back++)
+                ratios[back] = (At(values, step - back) + damping) / (At(pattern, step - back) + damping);
+            var level = LowerMedian(ratios, atLeast: 3);
+            // Unusual load at night says little about the day's peak, and would multiply it.
+            levels[step] = float.IsNaN(level) ? 1 : Math.Min(level, 2);
+        }
+        return levels;
+    }
+
+    private static float At(float[] values, int step) => step < 0 ? float.NaN : values[step];
+
+    /// <summary>Ignores NaN, and reorders the values.</summary>
+    private static float LowerMedian(Span<float> values, int atLeast)
+    {
+        var count = 0;
+        foreach (var value in values)
+        {
+            if (float.IsNaN(value))
+                continue;
+            var place = count++;
+            for (; place > 0 && values[place - 1] > value; place--)
+                values[place] = values[place - 1];
+            values[place] = value;
+        }
+        return count < atLeast ? float.NaN : values[(count - 1) / 2];
+    }
+
+    private sealed record Candidate(ForecastModel Model, Predictor Predict);
+
+    private sealed class BackTest
+    {
+        private readonly float[] _values;
+        private readonly int _horizon;
+        private readonly List<(int Origin, double Weight)> _origins = [];
+
+        public BackTest(float[] values, int horizon)
+        {
+            (_values, _horizon) = (values, horizon);
+            FirstOrigin = Math.Max(0, values.Length - horizon - Week);
+            var decay = Math.Pow(0.5, 1.0 / ErrorHalfLife);
+            var weight = 1.0;
+            for (var origin = values.Length - 1 - horizon; origin >= FirstOrigin; origin--, weight *= decay)
+            {
+                if (!float.IsNaN(values[origin] + values[origin + horizon]))
+                    _origins.Add((origin, weight));
+            }
+        }
+
+        public int FirstOrigin { get; }
+
+        public int Steps => _origins.Count;
+
+        /// <summary>A missing prediction counts as the last value, so all models face the same steps.</summary>
+        public double ErrorOf(Predictor predict)
+        {
+            double errors = 0, weights = 0;
+            foreach (var (origin, weight) in _origins)
+            {
+                var predicted = predict(origin, origin + _horizon);
+                errors += weight * Math.Abs(
+                    _values[origin + _horizon] - (float.IsNaN(predicted) ? _values[origin] : predicted));
+                weights += weight;
+            }
+            return errors / weights;
+        }
+    }
+}

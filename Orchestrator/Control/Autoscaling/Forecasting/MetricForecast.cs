@@ -1,0 +1,28 @@
+using System.Globalization;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Autoscaling.Forecasting;
+
+/// <summary>Values are totals for the service, in cores, bytes or requests per second.</summary>
+public sealed record MetricForecast(AutoscaleMetric Metric, Forecast Forecast)
+{
+    public string Describe(DateTimeOffset now)
+    {
+        var name = $"{AutoscaleSyntax.KeyOf(Metric)} forecast";
+        if (Forecast.Model == ForecastModel.None)
+            return $"{name} not in use: too little history";
+        var peak = Forecast.PeakAt(now);
+        var status = !Forecast.BeatsNaive ? "not in use, does not beat the naive forecast"
+            : peak is null ? "not in use, lacks recent data"
+            : "in use";
+        var value = peak is null ? "" : $"{Amount(peak.Value)} predicted ";
+        var seconds = Math.Ceiling(Forecast.Lead.TotalSeconds).ToString(CultureInfo.InvariantCulture);
+        return $"{name} {status}: {value}({Forecast.Model.ToString().ToLowerInvariant()} model, "
+            + $"error {Amount(Forecast.Error)}, naive error {Amount(Forecast.NaiveError)}, start time {seconds}s)";
+    }
+
+    private string Amount(double value) => Metric == AutoscaleMetric.Memory
+        ? Amounts.OfBytes(long.CreateSaturating(value))
+        : value.ToString(value switch { >= 100 => "0", >= 0.01 => "0.###", _ => "0.######" },
+            CultureInfo.InvariantCulture) + (Metric == AutoscaleMetric.Cpu ? " cores" : "/s");
+}

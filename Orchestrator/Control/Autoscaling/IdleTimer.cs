@@ -1,0 +1,64 @@
+using System.Runtime.CompilerServices;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Autoscaling;
+
+/// <summary>
+/// Decides whether one service with a minimum of 0 needs a task. Only time that this instance has seen to be idle
+/// counts, so a new leader waits for the whole idle time.
+/// </summary>
+public sealed class IdleTimer
+{
+    /// <summary>A longer time between two calls may hide requests, or is a step of the clock.</summary>
+    public static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(15);
+
+    /// <summary>After this time without a repetition, no request waits for a task that the quota has refused.</summary>
+    public static readonly TimeSpan RequestLife = TimeSpan.FromSeconds(3);
+
+    /// <summary>Keyed by the immutable map of nodes, so that many idle services need one pass over it.</summary>
+    private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> OlderProxies = [];
+
+    private bool _isRequested;
+    private DateTimeOffset? _requestedAt;
+    private DateTimeOffset? _idleSince;
+    private DateTimeOffset _lookedAt;
+    private ulong _revision;
+
+    /// <summary>A node has sent an <see cref="ActivationRequest"/> for the service.</summary>
+    public void Request() => _isRequested = true;
+
+    /// <summary>While the service has replicas, call it at least once for each period of the usage reports.</summary>
+    public ZeroDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
+    {
+        var isContinuous = now >= _lookedAt && now - _lookedAt <= LongestGap && service.Revision == _revision;
+        if (_isRequested)
+            _requestedAt = now;
+        (_isRequested, _lookedAt, _revision) = (false, now, service.Revision);
+        var isWanted = _requestedAt is { } at && now >= at && now - at < RequestLife;
+        if (isWanted || !ActivationOptions.ScalesToZero(service.Spec))
+        {
+            _idleSince = null;
+            return ZeroDemand.Wanted;
+        }
+        _idleSince = !IsQuiet(state, service, usage, now) ? null : isContinuous ? _idleSince ?? now : now;
+        // In a large cluster, the next report may take longer than the idle time.
+        var isIdle = now - _idleSince is { } idle
+            && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
+        return !isIdle && state.ReplicasOf(service) > 0 ? ZeroDemand.None
+            : HasOlderProxy(state) ? ZeroDemand.Wanted
+            : ZeroDemand.Idle;
+    }
+
+    private static bool HasOlderProxy(StateSnapshot state) => OlderProxies.GetValue(
+        state.Nodes, static nodes => new(nodes.Values.Any(ActivationOptions.CannotHold))).Value;
+
+    /// <summary>A service that fails to start is not idle: at zero, it would look healthy.</summary>
+    private static bool IsQuiet(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now) =>
+        usage.RequestsOf(service.Id) is { IsComplete: true, InFlight: 0, PerSecond: 0 }
+        && (now - usage.At).Duration() <= LongestGap + usage.Period
+        && service.UpdateStatus is not ({ IsUnderWay: true } or { IsPaused: true })
+        && state.TasksOf(service.Id).Values.Any(task => task is { Desired: TaskState.Running, Status.Serves: true });
+}

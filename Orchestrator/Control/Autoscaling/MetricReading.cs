@@ -1,0 +1,72 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Autoscaling;
+
+/// <summary>One metric of a service at one moment.</summary>
+/// <param name="Total">
+/// In the target's unit: the sum over the measured replicas for CPU and memory, otherwise the service's value. NaN
+/// without data.
+/// </param>
+/// <param name="Measured">replicas that are ready and, for CPU and memory, have a sample</param>
+public sealed record MetricReading(MetricTarget Target, double Total, int Measured)
+{
+    /// <summary>Keeps 0.7 × 3 / 0.7 from being rounded up to 4.</summary>
+    private const double Epsilon = 1e-9;
+
+    /// <summary>Running replicas without a sample. All other replicas count as unready.</summary>
+    public int Missing { get; init; }
+
+    /// <summary>Why <see cref="Total"/> is NaN or only a lower bound. Such a metric blocks scaling down.</summary>
+    public string Problem { get; init; } = "";
+
+    public static MetricReading Failed(MetricTarget target, string problem) =>
+        new(target, double.NaN, 0) { Problem = problem };
+
+    /// <summary>The replicas that would bring the metric to its target, by Kubernetes' rules.</summary>
+    /// <param name="current">at least 1</param>
+    public MetricVerdict Judge(AutoscalePolicy policy, int current)
+    {
+        var isPerTask = Target.Metric is AutoscaleMetric.Cpu or AutoscaleMetric.Memory;
+        var verdict = new MetricVerdict
+        {
+            Metric = Target.Metric, Target = Target.Value, IsPercent = Target.IsPercent, Replicas = current,
+            Problem = Problem, Missing = Missing, Unready = isPerTask ? Math.Max(0, current - Measured - Missing) : 0,
+        };
+        var needsTasks = isPerTask || Target.Metric == AutoscaleMetric.QueryValue;
+        if (!double.IsFinite(Total) || Total < 0 || (needsTasks && Measured == 0))
+            return verdict with
+            {
+                Problem = Problem.Length > 0 ? Problem
+                    : Measured > 0 || Missing > 0 ? "no task has reported its usage"
+                    : "no task is ready",
+            };
+        var value = Total / (isPerTask ? Measured : needsTasks ? 1 : current);
+        var ratio = value / Target.Value;
+        var replicas = IsTolerated(ratio, policy) ? current
+            : isPerTask ? WithAbsentTasks(policy, ratio, current, verdict.Unready)
+            : Toward(ratio, needsTasks ? Measured : current, current);
+        return verdict with { Value = value, Replicas = replicas };
+    }
+
+    /// <summary>
+    /// Replicas without a usable sample damp the change: they count as idle on the way up, and the missing ones as
+    /// fully used on the way down. Tasks that cannot be placed therefore never raise the count.
+    /// </summary>
+    private int WithAbsentTasks(AutoscalePolicy policy, double ratio, int current, int unready)
+    {
+        var count = Measured + Missing + (ratio > 1 ? unready : 0);
+        var assumed = ratio > 1 ? 0 : Missing * Math.Max(Target.Value, Target.IsPercent ? 100 : 0);
+        var damped = (Total + assumed) / count / Target.Value;
+        return IsTolerated(damped, policy) || (damped > 1) != (ratio > 1) ? current : Toward(damped, count, current);
+    }
+
+    /// <summary>A metric above its target never lowers the count, and one below it never raises it.</summary>
+    private static int Toward(double ratio, int count, int current)
+    {
+        var replicas = int.CreateSaturating(Math.Ceiling(ratio * count - Epsilon));
+        return ratio > 1 ? Math.Max(replicas, current) : Math.Min(replicas, current);
+    }
+
+    private static bool IsTolerated(double ratio, AutoscalePolicy policy) =>
+        ratio <= 1 + policy.Up.Tolerance + Epsilon && ratio >= 1 - policy.Down.Tolerance - Epsilon;
+}

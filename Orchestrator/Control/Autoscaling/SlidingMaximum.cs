@@ -1,0 +1,24 @@
+namespace Orchestrator.Control.Autoscaling;
+
+/// <summary>The largest value within a window of time. It keeps only values that can still become the largest.
+/// </summary>
+internal sealed class SlidingMaximum(TimeSpan window)
+{
+    /// <summary>Oldest and largest first.</summary>
+    private readonly List<(DateTimeOffset At, int Value)> _values = [];
+
+    public void Add(DateTimeOffset now, int value)
+    {
+        while (_values.Count > 0 && _values[^1].Value <= value)
+            _values.RemoveAt(_values.Count - 1);
+        _values.Add((now, value));
+    }
+
+    /// <summary>Call it after adding a value for the same moment. Those values always count.</summary>
+    public int At(DateTimeOffset now)
+    {
+        while (_values[0].At < now && now - _values[0].At >= window)
+            _values.RemoveAt(0);
+        return _values[0].Value;
+    }
+}

@@ -1,0 +1,79 @@
+using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The policies of a state, with their volumes and runs. Pure.</summary>
+internal sealed class BackupCatalog(StateSnapshot state)
+{
+    /// <summary>After its scheduled time, a backup may take this long to start.</summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromHours(1);
+
+    /// <summary>By <see cref="BackupRun.Subject"/>, oldest first.</summary>
+    public ILookup<string, BackupRun> Runs => field ??= state.All(StoredKinds.BackupRuns).Values
+        .OrderBy(run => run.Meta.CreatedAt).ToLookup(run => run.Subject, StringComparer.Ordinal);
+
+    public IEnumerable<BackupPolicy> Policies => state.All(StoredKinds.BackupPolicies).Values;
+
+    public static JobSchedule? ScheduleOf(BackupPolicy policy) =>
+        JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out _) ? schedule : null;
+
+    public static string Describe(string space, string volume) =>
+        volume.Length == 0 ? "the cluster state" : $"volume {Namespaces.Qualify(space, volume)}";
+
+    /// <summary>The arguments that select it in a suggested command.</summary>
+    public static string Arguments(string space, string volume) =>
+        volume.Length == 0 ? "--cluster" : volume + Namespaces.Flag(space);
+
+    public static Volume[] ActiveCopies(StateSnapshot state, string space, string volume) =>
+    [
+        .. state.Volumes.StartingWith($"{EngineNames.Of(space, volume)}/").Select(row => row.Value)
+            .Where(copy => copy.IsActive),
+    ];
+
+    /// <summary>The policy with exactly this name, or else one whose template matches it.</summary>
+    public BackupPolicy? PolicyOf(string space, string volume) =>
+        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(space, volume))
+        ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{space}/").Select(row => row.Value)
+            .FirstOrDefault(policy => policy.Covers(volume));
+
+    /// <summary>Plain names of the existing volumes that it applies to; one empty name for the cluster state.</summary>
+    public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster ? [""] : state.Volumes
+        .StartingWith(EngineNames.Of(policy.Namespace, policy.Volume.Split(BackupPolicy.SlotTemplate)[0]))
+        .Select(row => row.Value)
+        .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == policy.Namespace)
+        .Select(copy => copy.PlainName).Distinct()
+        .Where(name => policy.Covers(name) && PolicyOf(policy.Namespace, name)?.Key == policy.Key);
+
+    public IEnumerable<BackupRun> BackupsOf(string space, string volume) =>
+        Runs[BackupPolicy.KeyOf(space, volume)].Where(run => !run.IsRestore);
+
+    public BackupStatus StatusOf(BackupPolicy policy, string volume, DateTimeOffset now)
+    {
+        BackupRun[] runs = [.. BackupsOf(policy.Namespace, volume)];
+        var last = Array.FindLastIndex(runs, run => run.Phase == BackupPhase.Succeeded);
+        var failures = runs[(last + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
+        var since = ActiveCopies(state, policy.Namespace, volume).Where(_ => last < 0)
+            .Select(copy => copy.Meta.CreatedAt).Append(policy.ScheduleSetAt)
+            .Append(last < 0 ? default : runs[last].PhaseStartedAt).Max();
+        _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var problem);
+        var isOnItsWay = failures.Length == 0 && runs.Any(run => !run.IsOver && run.Phase != BackupPhase.Queued);
+        return new BackupStatus
+        {
+            Volume = volume,
+            LastBackup = last < 0 ? null : runs[last].PhaseStartedAt,
+            NextBackup = schedule?.NextAfter(now),
+            Overdue = problem.Length > 0 || (!isOnItsWay && schedule?.NextAfter(since) + Grace < now),
+            Failures = failures.Length,
+            Error = problem.Length > 0 ? $"the schedule cannot run: {problem}" : failures.LastOrDefault()?.Error,
+            Warning = last < 0 || runs[last].Warning.Length == 0 ? null : runs[last].Warning,
+        };
+    }
+
+    /// <returns>null without a policy</returns>
+    public BackupStatus? StatusOf(string space, string volume, DateTimeOffset now) =>
+        PolicyOf(space, volume) is { } policy ? StatusOf(policy, volume, now) : null;
+
+    public IEnumerable<BackupStatus> StatusOf(BackupPolicy policy, DateTimeOffset now) =>
+        VolumesOf(policy).Select(volume => StatusOf(policy, volume, now));
+}

@@ -1,0 +1,129 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Decides the transitions of runs that need no restic: admission, stopping tasks and limits. Pure.</summary>
+internal static class BackupPlanner
+{
+    /// <summary>Backups in each namespace at a time. Restores are not limited.</summary>
+    public const int MaxActive = 4;
+
+    /// <summary>For a place in the queue, and for each step.</summary>
+    public static readonly TimeSpan PhaseLimit = TimeSpan.FromHours(24);
+
+    /// <summary>For a job that uses the volume to end, or for the availability gate.</summary>
+    public static readonly TimeSpan WaitLimit = TimeSpan.FromHours(1);
+
+    /// <summary>The run waits for the requests of its <see cref="StepPlan"/>.</summary>
+    public static bool HasStep(BackupRun run) => run.Error.Length == 0 && run.Phase switch
+    {
+        BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirst,
+        BackupPhase.Saving => run.Snapshot.Length == 0,
+        BackupPhase.Precopying or BackupPhase.Restoring or BackupPhase.Importing => true,
+        BackupPhase.Queued or BackupPhase.Stopping or BackupPhase.Succeeded or BackupPhase.Failed => false,
+    };
+
+    /// <summary>Attempts cover restarts of the agent and changes of leader. A restore command runs only once.</summary>
+    public static bool MayAttempt(BackupRun run) => run.Attempts < (run.Phase == BackupPhase.Importing ? 1 : 4);
+
+    /// <summary>A restore takes no lock, so that it works on read-only storage. Pruning would move its data.</summary>
+    public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
+        other => other.IsRestore && SharesRepository(run, other)
+            && other is { Phase: BackupPhase.Preparing or BackupPhase.Restoring or BackupPhase.Importing }
+                or { Phase: BackupPhase.Queued, Group.Length: > 0 });
+
+    /// <param name="hasWorker">whether a step of the run with this id has not ended yet</param>
+    /// <returns>one transaction; empty if nothing can advance</returns>
+    public static ImmutableArray<Change> Decide(StateSnapshot state, DateTimeOffset now, Func<string, bool> hasWorker)
+    {
+        BackupRun[] open =
+        [
+            .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsOver)
+                .OrderBy(run => !run.IsRestore).ThenBy(run => run.IsCluster).ThenBy(run => run.Meta.CreatedAt),
+        ];
+        var started = Array.FindAll(open, run => run.Phase != BackupPhase.Queued);
+        var restored = open.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
+        return open.Where(run => run.IsFirst).Select(run => Decide(state, run, started, restored, now, hasWorker))
+            .FirstOrDefault(changes => !changes.IsEmpty, []);
+    }
+
+    private static ImmutableArray<Change> Decide(
+        StateSnapshot state, BackupRun run, BackupRun[] started, HashSet<string> restored, DateTimeOffset now,
+        Func<string, bool> hasWorker)
+    {
+        var next = new RunTransitions(state, run, now);
+        var members = next.Members;
+        if (members.All(member => member.Error.Length > 0))
+            return members.Any(member => hasWorker(member.Id)) ? [] : next.Fail(run.Error);
+        // Until then, a run waits for the transfers of the others, which have their own limits.
+        var isStopping = members.All(member => member.Phase == BackupPhase.Stopping);
+        var error = Array.Find(members, member => member.Error.Length > 0)?.Error ?? members
+            .Where(member => isStopping || member.Phase != BackupPhase.Stopping)
+            .Select(member => ExceededLimit(member, members.Max(one => one.PhaseStartedAt), now))
+            .FirstOrDefault(text => text is not null);
+        if (next.IsStopBroken)
+            error ??= Suspensions.ResumedError;
+        var isWaitingBackup = !run.IsRestore && IsWaitingToStop(run);
+        if (isWaitingBackup && members.Any(member => restored.Contains(member.Subject)))
+            error ??= "cancelled for a restore, while it waited to stop the tasks";
+        if (error is not null)
+            return [.. members.Select(member => Change.Update(member with { Error = error }))];
+        // It has given up its turn, and another backup's pruning would lock the repository during the downtime.
+        if (isWaitingBackup && members.Any(member => IsRepositoryBusy(member, started)))
+            return [];
+        if (isStopping)
+            return next.StopTasks();
+        if (run.Phase != BackupPhase.Queued)
+            return run.Phase == BackupPhase.Saving ? next.EndSaving() : [];
+        // Forming a group is the expensive part, and most queued runs wait.
+        var group = Obstacle(run, started) is null ? RunGroups.Form(state, run, now) : members;
+        return group.Select(member => Obstacle(member, started)).FirstOrDefault(text => text is not null) is { } reason
+            ? next.Wait(reason)
+            : next.Admit(group);
+    }
+
+    /// <summary>It may wait for the restore of another replica, so it must not hold up other runs.</summary>
+    private static bool IsWaitingToStop(BackupRun run) =>
+        run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
+
+    private static bool IsRepositoryBusy(BackupRun run, BackupRun[] started) => started.Any(other =>
+        !IsWaitingToStop(other) && SharesRepository(run, other)
+        && (other.Namespace == run.Namespace || other.Phase == BackupPhase.Preparing));
+
+    private static bool SharesRepository(BackupRun run, BackupRun other) =>
+        other.Settings.Repository.Location == run.Settings.Repository.Location;
+
+    private static string? ExceededLimit(BackupRun run, DateTimeOffset since, DateTimeOffset now)
+    {
+        if (run.Phase is BackupPhase.Stopping or BackupPhase.Saving && now - run.StoppedAt > run.Settings.MaxDowntime)
+            return run.Phase == BackupPhase.Stopping
+                ? "the volume's tasks did not stop within the downtime limit"
+                : "the backup took longer than the downtime limit: raise --max-downtime, or use a dump command";
+        var limit = run is { Phase: BackupPhase.Stopping, StoppedAt: null } ? WaitLimit : PhaseLimit;
+        return now - since <= limit ? null
+            : $"the limit of {limit.TotalHours:0} h was reached in the phase {run.Phase.ToString().ToLowerInvariant()}"
+                + (run.Waiting.Length > 0 ? $": {run.Waiting}" : "")
+                + (!run.IsRestore && IsWaitingToStop(run) ? ". A dump or a live backup needs no stop" : "");
+    }
+
+    /// <summary>
+    /// Pruning locks a repository exclusively, so the backups of a namespace take turns. Other namespaces wait only
+    /// during the short preparation, because two concurrent initializations would damage the repository.
+    /// </summary>
+    private static string? Obstacle(BackupRun run, BackupRun[] started)
+    {
+        if (started.Any(other => other.Subject == run.Subject))
+            return "another backup or restore of the volume is in progress";
+        if (run.IsRestore)
+            return started.Any(other => other.Phase == BackupPhase.Pruning && SharesRepository(run, other))
+                ? "old snapshots are being removed from the repository"
+                : null;
+        if (IsRepositoryBusy(run, started))
+            return "another backup or restore is using the repository";
+        return started.Count(one => one.IsFirst && !one.IsRestore && one.Namespace == run.Namespace
+            && !IsWaitingToStop(one)) >= MaxActive
+            ? $"{MaxActive} other backups are in progress"
+            : null;
+    }
+}

@@ -1,0 +1,73 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Queues the backups that are due, records overdue ones, and bounds the history. Pure.</summary>
+internal static class BackupScheduler
+{
+    /// <summary>Finished runs of each volume. Its last successful backup is kept in addition.</summary>
+    public const int KeptRuns = 10;
+
+    /// <summary>How long a client can read the result of a run whose volume has no policy.</summary>
+    private static readonly TimeSpan OrphanLifetime = TimeSpan.FromMinutes(10);
+
+    public static BackupRun NewRun(BackupPolicy policy, string volume, string id, DateTimeOffset now) => new()
+    {
+        Id = id, Meta = ObjectMeta.New(now), Namespace = policy.Namespace, Volume = volume, Settings = policy.Settings,
+        PhaseStartedAt = now,
+    };
+
+    public static DateTimeOffset? DueAt(BackupPolicy policy) =>
+        BackupCatalog.ScheduleOf(policy)?.NextAfter(policy.ScheduledUntil);
+
+    /// <returns>independent transactions</returns>
+    public static IEnumerable<ImmutableArray<Change>> Decide(StateSnapshot state, DateTimeOffset now, Func<string> ids)
+    {
+        var catalog = new BackupCatalog(state);
+        return catalog.Policies.Select(policy => Schedule(catalog, policy, now, ids))
+            .Append([.. catalog.Runs.SelectMany(runs => Expired(state, catalog, [.. runs], now)).Select(Change.Delete)])
+            .Where(changes => !changes.IsEmpty);
+    }
+
+    /// <summary>
+    /// For a state that is restored from the past. Repeating one of its restores would discard newer data, and an
+    /// immediate backup would hide the newest snapshot behind an outdated one.
+    /// </summary>
+    public static IEnumerable<Change> AfterRestore(StateSnapshot state, DateTimeOffset now) =>
+    [
+        .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsOver).Select(Change.Delete),
+        .. state.All(StoredKinds.BackupPolicies).Values.Select(
+            policy => Change.Update(policy with { ScheduledUntil = now })),
+    ];
+
+    /// <summary>Times that were missed, for example without a leader, result in one backup.</summary>
+    private static ImmutableArray<Change> Schedule(
+        BackupCatalog catalog, BackupPolicy policy, DateTimeOffset now, Func<string> ids)
+    {
+        ImmutableArray<string> overdue =
+            [.. catalog.StatusOf(policy, now).Where(status => status.Overdue).Select(status => status.Volume)];
+        if (!(DueAt(policy) <= now))
+            return overdue.SequenceEqual(policy.Overdue) ? [] : [Change.Update(policy with { Overdue = overdue })];
+        return
+        [
+            Change.Update(policy with { ScheduledUntil = now, Overdue = overdue }),
+            .. catalog.VolumesOf(policy)
+                .Where(volume => catalog.BackupsOf(policy.Namespace, volume).All(run => run.IsOver))
+                .Select(volume => Change.Create(NewRun(policy, volume, ids(), now))),
+        ];
+    }
+
+    private static IEnumerable<BackupRun> Expired(
+        StateSnapshot state, BackupCatalog catalog, BackupRun[] runs, DateTimeOffset now)
+    {
+        var (space, volume) = (runs[0].Namespace, runs[0].Volume);
+        var hasPolicy = catalog.PolicyOf(space, volume) is not null;
+        var isCovered = hasPolicy
+            && (volume.Length == 0 || BackupCatalog.ActiveCopies(state, space, volume).Length > 0);
+        // It outlives the volume, so that the next backup notices a new volume of that name.
+        var lastBackup =
+            runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
+        return runs.Where(run => run.IsOver).Reverse().Where((run, newer) => run != lastBackup
+            && (newer >= KeptRuns || (!isCovered && now - run.PhaseStartedAt > OrphanLifetime)));
+    }
+}

@@ -1,0 +1,46 @@
+using Orchestrator.Control.Access;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>
+/// Chooses the task for a dump or restore command. The command runs long after its author was checked, so it carries
+/// the author's access, and is refused in a task that has gained more.
+/// </summary>
+internal static class CommandTargets
+{
+    /// <exception cref="BackupRunException">no single task can run the command</exception>
+    public static ServiceTask Find(StateSnapshot state, BackupRun run, Volume copy)
+    {
+        var view = state.In(run.Namespace);
+        var running = VolumeHolds.UsersOf(view, copy)
+            .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
+        // Readers and jobs, such as an exporter, are used only if there is no other task.
+        var best = running.GroupBy(task => task.Run > 0 || !VolumeMounts.Of(view, task).Any(
+            mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)).MinBy(group => group.Key)?.ToArray()
+            ?? throw BackupRunException.Conflict(
+                $"no running task mounts volume {run.Volume}, so the command cannot run");
+        if (best.DistinctBy(task => task.ServiceId).Count() > 1)
+            throw BackupRunException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
+                + "where the command should run: mount it read-only in the others, or use --consistency stop");
+        var allowed = run.Settings.CommandAccess;
+        return allowed.Contains(BackupSettings.AnyAccess) || !AccessOf(view, best[0]).Except(allowed).Any()
+            ? best[0]
+            : throw BackupRunException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
+                + "that the author of the command lacked: a user who may enter the task must set the command again");
+    }
+
+    public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
+    {
+        var own = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
+        var group = ServiceReach.Closure(
+            own, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sidecars(state, member)));
+        var specs = group.SelectMany(member => ServiceReach.SpecsInUse(state, member)).ToArray();
+        return specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null))
+            .Concat(group.SelectMany(member => state.TasksOf(member.Id).Values)
+                .Where(other => !other.Status.State.IsTerminal())
+                .SelectMany(other => ServiceReach.NeedsOnNode(state, other)))
+            .Select(need => need.Kind).Concat(specs.Select(spec => state.AccountOf(spec)?.Id).OfType<string>());
+    }
+}

@@ -1,0 +1,49 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The cluster secrets that open a repository. They are named, so a rotation applies at once. Pure.</summary>
+internal static class RepositorySecrets
+{
+    private const int MaxLength = 1024;
+
+    /// <exception cref="BackupRunException">a secret is missing, or is not one line of text</exception>
+    public static ResticAccess Resolve(StateSnapshot state, string space, BackupRepository repository)
+    {
+        var view = state.In(space);
+        return new ResticAccess
+        {
+            Location = repository.Location,
+            Password = TextOf(view, repository.PasswordSecret),
+            AccessKey = repository.IsFolder ? "" : TextOf(view, repository.AccessKeySecret),
+            SecretKey = repository.IsFolder ? "" : TextOf(view, repository.SecretKeySecret),
+            Region = repository.Region,
+            CaCertificates = repository.CaCertificates,
+            Namespace = space,
+        };
+    }
+
+    /// <summary>Trimmed as restic trims a password file, so that the same file works with plain restic.</summary>
+    private static string TextOf(StateSnapshot view, string name)
+    {
+        var secret = view.SecretNamed(name) ?? throw BackupRunException.Invalid(
+            $"secret {name} not found: create it with "
+            + $"swarmnet secret create{Namespaces.Flag(view.Scope!)} {name} FILE");
+        if (secret.Driver is not null)
+            throw BackupRunException.Invalid($"secret {name} has a driver, which provides values only to tasks: use "
+                + "a secret with stored data");
+        string text;
+        try
+        {
+            text = SavedText.Decode(secret.Data.Span).Trim();
+        }
+        catch (FormatException)
+        {
+            text = ""; // the error would quote a byte of the secret
+        }
+        return text.Length is > 0 and <= MaxLength && !text.Any(char.IsControl) && !secret.IsTemplate
+            ? text
+            : throw BackupRunException.Invalid(
+                $"secret {name} must hold one line of UTF-8 text of up to {MaxLength} characters, and no template");
+    }
+}

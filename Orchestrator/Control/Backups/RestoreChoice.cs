@@ -1,0 +1,127 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Chooses the snapshot of a restore, and those of the volumes that are restored with it. Pure.</summary>
+internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
+{
+    private readonly VolumeSiblings _siblings = new(state, run.Namespace);
+
+    private bool IsAlone => run.IsAlone || run.Source != run.Volume;
+
+    /// <returns>the run with its snapshot, and then a new run for each other volume</returns>
+    /// <exception cref="BackupRunException">no snapshot fits, or its set cannot be restored whole</exception>
+    public BackupRun[] Decide()
+    {
+        var snapshot = run.Snapshot.Length > 0 ? Named() : Default();
+        if (run.Snapshot.Length == 0)
+            RequireClearChoice(snapshot);
+        var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
+        if (isDump == run.Settings.Command.IsEmpty)
+            throw BackupRunException.Conflict($"snapshot {snapshot.Id[..8]} " + (isDump
+                ? "is a dump: give the command that reads it with --command. If the volume is lost, first start on an "
+                    + $"empty one: swarmnet volume reset {BackupCatalog.Arguments(run.Namespace, run.Volume)}"
+                : "holds files, not a dump: restore it without --command"));
+        var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
+        var others = IsAlone ? [] : _siblings.Connected(run.Volume, partners.Contains);
+        // Without the service and its runs, only the snapshots show that a lost volume belongs to this one.
+        if (!IsAlone && !_siblings.ServicesOf(run.Volume).Any())
+            others = [.. others.Union(partners.Where(one => IsLost(one) && history.Match(snapshot, one) is not null))];
+        if (!IsAlone && SnapshotNames.HasUnlistedPartners(snapshot))
+            throw Torn(snapshot, "the node cannot list all of them: upgrade it");
+        var first = run with
+        {
+            Snapshot = snapshot.Id,
+            Lineage = run.Source == run.Volume ? history.LineageOf(run.Source).AfterRestoreOf(snapshot) : "",
+            Group = others.Count > 0 ? run.Id : "",
+        };
+        foreach (var warning in WarningsOf(snapshot).Concat(isDump ? [] : WarningsOfSiblings(snapshot, others)))
+            first = first.Warned(warning);
+        return [first, .. others.Select(volume => RunOf(volume, snapshot))];
+    }
+
+    private bool IsLost(string volume) =>
+        BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0 && !_siblings.ServicesOf(volume).Any();
+
+    private ResticSnapshot Named() =>
+        history.SnapshotsOf(run.Source).Where(one => SnapshotNames.IsOf(one, run)).ToArray() switch
+        {
+            [var only] => only,
+            [] => throw BackupRunException.Conflict(
+                $"the repository has no snapshot {run.Snapshot} of volume {run.Source}"),
+            _ => throw BackupRunException.Conflict($"several snapshots begin with {run.Snapshot}: give more of the ID"),
+        };
+
+    private ResticSnapshot Default() => history.DefaultOf(run.Source) ?? throw BackupRunException.Conflict(
+        history.SnapshotsOf(run.Source) is [.., var newest]
+            ? $"the repository has no good snapshot of volume {run.Source}: the newest "
+                + $"{history.FlawOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
+            : $"the repository has no snapshot of volume {run.Source}");
+
+    /// <summary>A spool may be empty by design. Skipping its set would discard the other volumes' newer data.</summary>
+    private void RequireClearChoice(ResticSnapshot chosen)
+    {
+        foreach (var newer in history.SnapshotsOf(run.Source).Reverse().TakeWhile(one => one.Id != chosen.Id))
+        {
+            var emptied = history.EmptiedIn(run.Source, newer);
+            if (emptied.Length > 0 && emptied.Length <= SnapshotNames.PartnersOf(newer).Count())
+                throw BackupRunException.Conflict(
+                    $"volume {emptied[0]} was empty in a recent backup, unlike the volumes saved with it. Add "
+                    + $"--snapshot {newer.Id[..8]} to restore that backup, or --snapshot {chosen.Id[..8]} for the "
+                    + "last one in which it had files");
+        }
+    }
+
+    private BackupRun RunOf(string volume, ResticSnapshot chosen)
+    {
+        if (state.Level < Formats.DataSafety)
+            throw Torn(chosen, "a manager runs an older version: upgrade it");
+        if (run.ForbiddenVolumes.Contains(volume))
+            throw Torn(chosen, $"you lack the host permissions of the tasks of volume {volume}");
+        var listing = history.ListingOf(volume);
+        if (listing is { Result.Error: { Length: > 0 } error })
+            throw Torn(chosen, $"the repository of volume {volume} cannot be read: {error}");
+        var match = history.Match(chosen, volume) ?? throw Torn(chosen, $"the snapshot of volume {volume} is missing");
+        if (state.Node(run.NodeId!.Value) is { } node
+            && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
+            throw Torn(chosen, problem);
+        return run with
+        {
+            Id = RunGroups.MemberId(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
+            Volume = volume, Source = volume, Snapshot = match.Id,
+            Lineage = history.LineageOf(volume).AfterRestoreOf(match),
+            Settings = run.Settings with { Repository = listing!.Repository },
+        };
+    }
+
+    private BackupRunException Torn(ResticSnapshot snapshot, string reason) => BackupRunException.Conflict(
+        $"snapshot {snapshot.Id[..8]} was saved together with other volumes, but {reason}. To restore only this "
+        + $"volume, add --from {run.Volume}");
+
+    private IEnumerable<string> WarningsOf(ResticSnapshot snapshot)
+    {
+        if (SnapshotNames.OtherClusterOf(snapshot, state.Cluster!.Id) is { } other)
+            yield return $"snapshot {snapshot.Id[..8]} was taken by another cluster, {other}";
+        if (history.FlawOf(run.Source, snapshot) is { } flaw)
+            yield return $"snapshot {snapshot.Id[..8]} {flaw}";
+        var newest = history.SnapshotsOf(run.Source)[^1];
+        if (run.Snapshot.Length == 0 && history.FlawOf(run.Source, newest) is { } reason)
+            yield return FormattableString.Invariant($"the restored data is from {snapshot.Time.UtcDateTime:u}, ")
+                + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";
+    }
+
+    private IEnumerable<string> WarningsOfSiblings(ResticSnapshot snapshot, List<string> restored)
+    {
+        foreach (var volume in _siblings.Of(run.Volume).Except(restored))
+            yield return $"the same tasks write to volume {volume}, which is not part of this restore";
+        var elsewhere = _siblings.MountedWith(run.Volume).Except(restored)
+            .SelectMany(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume))
+            .Where(copy => copy.IsBound && copy.NodeId != run.NodeId);
+        foreach (var copy in elsewhere)
+            yield return $"the same tasks mount volume {copy.PlainName} on node {copy.Hostname}, and will wait until "
+                + "both volumes are on one node: restore or move that one too";
+        foreach (var partner in IsAlone ? [] : SnapshotNames.PartnersOf(snapshot).Except(restored))
+            yield return $"volume {partner} was saved in the same stop, but no service mounts both volumes now"
+                + (history.Match(snapshot, partner) is { } match ? $": its matching snapshot is {match.Id[..8]}" : "");
+    }
+}

@@ -1,0 +1,81 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The nodes that can take the restored copy of a volume. Pure.</summary>
+internal sealed class RestoreTargets(StateSnapshot state, string space, string volume)
+{
+    /// <summary>Each trial runs the scheduler's filters on a changed state.</summary>
+    private const int MaxTrials = 50;
+
+    private readonly VolumeSiblings _siblings = new(state, space);
+    private MoveGroup? _trial;
+
+    /// <summary>Current specs decide: a task on a dead node may still have an outdated one.</summary>
+    private Service[] Services => field ??= [.. _siblings.ServicesOf(volume)];
+
+    /// <returns>the volume's own node if it is ready, else the best usable one; null if there is none</returns>
+    public Node? Default()
+    {
+        var runs = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == space).ToArray();
+        var copies = BackupCatalog.ActiveCopies(state, space, volume);
+        string[] names = [volume, .. _siblings.Of(volume)];
+        var restoring = runs.Where(run => run is { IsRestore: true, IsOver: false } && names.Contains(run.Volume))
+            .Select(run => run.NodeId).OfType<NodeId>();
+        if (restoring.Concat(copies.Select(copy => copy.NodeId)).Select(state.Node)
+            .FirstOrDefault(node => node is { IsReady: true }) is { } own)
+            return own;
+        var usable = state.Nodes.Values.Where(node => ProblemOf(node) is null).ToList();
+        var ofSiblings = names.SelectMany(name => BackupCatalog.ActiveCopies(state, space, name))
+            .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
+        if (usable.Find(node => ofSiblings.Contains(node.Id)) is { } shared)
+            return shared;
+        var withRestic = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
+        var ranked = usable.OrderBy(node => !node.TakesTasks).ThenBy(node => !withRestic.Contains(node.Id))
+            .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxTrials).ToList();
+        return ranked.Find(node => RefusalBy(node) is null) ?? ranked.FirstOrDefault();
+    }
+
+    /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>
+    public string? RefusalBy(Node node) =>
+        BackupCatalog.ActiveCopies(state, space, volume) is [var copy] && copy.NodeId != node.Id
+            ? (_trial ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).RefusalBy(node)
+            : null;
+
+    /// <returns>null if the node can take the copy</returns>
+    public string? ProblemOf(Node node)
+    {
+        var host = node.Description.Hostname;
+        if (RunTransitions.ProblemOf(node, host) is { } problem)
+            return problem;
+        if (!node.IsReady)
+            return $"node {host} is not ready";
+        if (node.Spec.Availability == Availability.Drain)
+            return $"node {host} is drained: choose another one with --node";
+        if (!node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+            return $"the runtime of node {host} has no volumes";
+        if (Array.Find(Services, service => IsAtReplicaLimit(service, node)) is { } spread)
+            return $"node {host} has reached the --replicas-max-per-node of service {spread.Spec.Name}: raise it, "
+                + "or use another node";
+        return Array.Find(Services, service => !PlacementFit.Allows(node, service.Spec)) is { } user
+            ? $"the constraints of service {user.Spec.Name} exclude node {host}: change them, or choose another node"
+            : null;
+    }
+
+    /// <summary>Other replicas fill the node, so the volume's own replica could not start on a copy there.</summary>
+    private bool IsAtReplicaLimit(Service service, Node node)
+    {
+        var limit = service.Spec.Template.Placement?.MaxReplicasPerNode ?? 0;
+        if (limit == 0 || BackupCatalog.ActiveCopies(state, space, volume).Any(copy => copy.NodeId == node.Id))
+            return false;
+        var name = EngineNames.Of(space, volume);
+        var others = state.TasksOn(node.Id).Values
+            .Where(task => task.ServiceId == service.Id && task.Desired <= TaskState.Running)
+            .Select(task => task.Slot).Distinct()
+            .Count(slot => !VolumeMounts.Of(service.Spec, service.Id, slot).Any(mount => mount.Name == name));
+        return (ulong)others >= limit;
+    }
+}

@@ -1,0 +1,65 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The runs of volumes that are saved or restored together. They start and end as one. Pure.</summary>
+internal static class RunGroups
+{
+    /// <summary>Each snapshot names its partners in tags.</summary>
+    public const int MaxVolumes = 100;
+
+    /// <returns>the first run, and then the others; only the run itself if it has no group</returns>
+    public static BackupRun[] MembersOf(StateSnapshot state, BackupRun run) => run.Group.Length == 0 ? [run] :
+    [
+        .. state.All(StoredKinds.BackupRuns).Values.Where(other => other.Group == run.Group)
+            .OrderBy(other => !other.IsFirst).ThenBy(other => other.Volume, StringComparer.Ordinal),
+    ];
+
+    public static string MemberId(BackupRun first, string volume) => $"{StableHash.Of($"{first.Id}/{volume}"):x16}";
+
+    /// <summary>All runs of a group get the same error, so it names its volume.</summary>
+    public static string ErrorOf(BackupRun member, string error) =>
+        member.Group.Length == 0 ? error : $"volume {member.Volume}: {error}";
+
+    /// <summary>A backup without this volume would become the default of a restore, and hide the whole sets.</summary>
+    /// <returns>a sibling that has been saved in a set, but has no copy beside the others now; or null</returns>
+    public static string? MissingFrom(StateSnapshot state, BackupRun[] members, SnapshotHistory history)
+    {
+        if (members[0].IsRestore || SnapshotNames.KindOf(members[0]) != SnapshotNames.Stop)
+            return null;
+        var (catalog, space) = (new BackupCatalog(state), members[0].Namespace);
+        var names = Array.ConvertAll(members, member => member.Volume);
+        var siblings = new VolumeSiblings(state, space);
+        // The runs do not suffice: a restored cluster state lacks the later ones.
+        var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
+            .ToArray();
+        var ofRemovedService = partners.Where(name => !names.Append(name).SelectMany(siblings.ServicesOf).Any());
+        return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names).FirstOrDefault(name =>
+            catalog.PolicyOf(space, name) is { Settings.Consistency: BackupConsistency.Stop }
+            && BackupCatalog.ActiveCopies(state, space, name).Length <= 1
+            && (partners.Contains(name) || catalog.BackupsOf(space, name)
+                .Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 })));
+    }
+
+    /// <summary>
+    /// The runs that start with a queued one. A backup that stops the tasks takes in the queued backups of their other
+    /// volumes, and adds those that are missing. The result is not stored yet.
+    /// </summary>
+    public static BackupRun[] Form(StateSnapshot state, BackupRun run, DateTimeOffset now)
+    {
+        if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop
+            || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
+            return MembersOf(state, run);
+        var catalog = new BackupCatalog(state);
+        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(copy);
+        if (siblings.Count == 0)
+            return [run];
+        if (state.Level < Formats.DataSafety)
+            return [run.Warned($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
+        return [.. siblings.Select(RunOf).Prepend(run).Select(member => member with { Group = run.Id })];
+
+        BackupRun RunOf(string volume) => catalog.BackupsOf(run.Namespace, volume).FirstOrDefault(
+                one => one is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop })
+            ?? BackupScheduler.NewRun(catalog.PolicyOf(run.Namespace, volume)!, volume, MemberId(run, volume), now);
+    }
+}

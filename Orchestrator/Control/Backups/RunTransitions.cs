@@ -1,0 +1,306 @@
+using System.Diagnostics;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>
+/// The changes that take a run and its group to the next phase. A hold changes in the same transaction as the phase.
+/// Pure; one instance for each decision.
+/// </summary>
+internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
+{
+    private readonly VolumeDraft _draft = new(state, now);
+
+    public BackupRun[] Members => field ??= RunGroups.MembersOf(state, run);
+
+    /// <summary>The node has started the tasks again before all snapshots of the backup were saved.</summary>
+    public bool IsStopBroken => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
+        && Members.Any(member => member.Snapshot.Length == 0)
+        && Members.SelectMany(ActiveOf).Any(copy => copy.Hold is { IsBroken: true });
+
+    public static bool IsHeldBy(Volume copy, BackupRun run) =>
+        copy.Hold is { Table: Table.BackupRuns } hold && hold.Operation == HoldOf(run).Operation;
+
+    /// <returns>why the node cannot run restic; null if it can</returns>
+    public static string? ProblemOf(Node? node, string hostname) => node switch
+    {
+        null => $"node {hostname} was removed",
+        { IsDown: true } => $"node {hostname} is down",
+        _ when !node.Description.Abilities.HasFlag(AgentAbilities.VolumeTransfers) =>
+            $"node {hostname} runs an older version of swarmnet: upgrade it",
+        _ => null,
+    };
+
+    public static string SeveralCopies(string volume) => $"volume {volume} has a separate copy on several nodes, and "
+        + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
+
+    public ImmutableArray<Change> Wait(string reason) =>
+        [.. Members.Where(one => one.Waiting != reason).Select(one => Change.Update(one with { Waiting = reason }))];
+
+    /// <param name="members">from <see cref="RunGroups.Form"/></param>
+    public ImmutableArray<Change> Admit(BackupRun[] members)
+    {
+        if (members.Length > RunGroups.MaxVolumes)
+            return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
+        if (ForeignHold(members) is { } reason)
+            return Wait(reason);
+        if (Array.Find(members, member => ActiveOf(member).Length > 1) is { } several)
+            return Fail(SeveralCopies(several.Volume));
+        var node = run.NodeId;
+        if (!run.IsCluster && (!run.IsRestore || !run.Settings.Command.IsEmpty))
+        {
+            if (ActiveOf(run) is not [{ IsCreated: true } copy])
+                return Fail($"volume {run.Volume} does not exist");
+            if (ProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
+                return Fail(problem);
+            node = copy.NodeId;
+        }
+        foreach (var member in members)
+            VolumeHolds.Mark(_draft, ActiveOf(member), HoldOf(member));
+        // A restore has a group only once its snapshots are chosen.
+        return run is { IsRestore: true, Group.Length: > 0 }
+            ? BeginDownload(members)
+            : Enter(BackupPhase.Preparing, members.Select(member => member with { NodeId = node }));
+    }
+
+    /// <summary>Once all runs of the group are in the phase <see cref="BackupPhase.Stopping"/>.</summary>
+    public ImmutableArray<Change> StopTasks()
+    {
+        if (Members.Select(LossOf).FirstOrDefault(loss => loss is not null) is { } error)
+            return Fail(error);
+        if (ForeignHold(Members) is { } reason)
+            return Wait(reason);
+        Volume[] active = [.. Members.SelectMany(ActiveOf)];
+        if (active.Any(copy => copy.Hold is not { StopsTasks: true }))
+            return BeginStop(active);
+        if (!run.IsRestore)
+            return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
+                ? Regroup() ?? Enter(BackupPhase.Saving, Members)
+                : [];
+        // A task on a lost node can only write to the copy that becomes stale.
+        var reachable = Array.FindAll(active, IsReachable);
+        if (reachable.Any(copy => !copy.Hold!.IsBroken && !VolumeHolds.AreUsersStopped(state, copy)))
+            return [];
+        var evictions = Suspensions.EndUsers(state, active, now);
+        if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
+            return evictions;
+        foreach (var member in Members)
+            VolumeSwitch.Complete(_draft, TargetOf(member)!, ActiveOf(member));
+        return EndRestore(Members);
+    }
+
+    /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
+    public ImmutableArray<Change> EndSaving() =>
+        Members.All(member => member.Snapshot.Length > 0) ? Release(BackupPhase.Pruning, Members) : [];
+
+    /// <summary>After the step of the current phase has ended.</summary>
+    /// <param name="listings">of <see cref="StepPlan"/></param>
+    public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
+    {
+        var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
+        if (result.Error.Length > 0)
+            return AfterError(next, result.Error);
+        next = next.Warned(result.Warning);
+        var done = result.Bytes > 0 ? next with { BytesDone = result.Bytes, BytesTotal = result.Bytes } : next;
+        return run.Phase switch
+        {
+            BackupPhase.Preparing when run.IsRestore => BeginRestore(new(state, run.Namespace, listings)),
+            BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
+            BackupPhase.Precopying =>
+                Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
+            BackupPhase.Saving when Members.Length > 1 => [Change.Update(done)],
+            BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
+            BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
+            BackupPhase.Importing => EndRestore([done]),
+            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Members.Select(one => one.Warned(result.Warning))),
+            _ => throw new UnreachableException(),
+        };
+    }
+
+    /// <summary>
+    /// Ends the group, none of whose steps may be running. A backup whose snapshots are saved has succeeded, even if
+    /// the pruning fails.
+    /// </summary>
+    public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
+        ? Release(BackupPhase.Succeeded,
+            Members.Select(one => one.Warned($"old snapshots were not removed: {error}") with { Error = "" }))
+        : Release(BackupPhase.Failed, Members.Select(one => one with { Error = error }));
+
+    private static VolumeHold HoldOf(BackupRun member) => new()
+    {
+        Table = Table.BackupRuns, Operation = member.IsFirst ? member.Id : member.Group,
+        Reason = member.IsRestore ? "being restored" : "being backed up",
+    };
+
+    private ImmutableArray<Change> AfterError(BackupRun next, string error)
+    {
+        if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
+            return Fail(error);
+        next = next with { Error = RunGroups.ErrorOf(run, error) };
+        // The planner ends a group after the steps of its other runs.
+        return Members.Length > 1 ? [Change.Update(next)] : Release(BackupPhase.Failed, [next]);
+    }
+
+    private ImmutableArray<Change> BeginStop(Volume[] active)
+    {
+        if (VolumeHolds.JobUsing(state, active.Where(IsReachable)) is { } job)
+            return Wait($"the job {state.NameOf(job)} is using the volume");
+        var hold = HoldOf(run);
+        if (!run.IsRestore && state.Level >= Formats.DataSafety)
+            hold = hold with { MaxDowntime = Members.Min(member => member.Settings.MaxDowntime) };
+        var stop = VolumeHolds.Stop(
+            state, _draft, active, hold, run.IsRestore ? StopPurpose.Restore : StopPurpose.VolumeCopy, now);
+        if (stop.Waiting is { } reason)
+            return Wait(reason);
+        return Regroup() ??
+        [
+            .. Members.Select(member => Change.Update(member with { StoppedAt = now, Waiting = "" })),
+            .. _draft.Changes, .. stop.Changes,
+        ];
+    }
+
+    /// <summary>Queues the backups again if the tasks have gained a volume since the admission.</summary>
+    /// <returns>null if the group is complete</returns>
+    private ImmutableArray<Change>? Regroup()
+    {
+        if (run.IsRestore || state.Level < Formats.DataSafety)
+            return null;
+        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveOf(run)[0]);
+        return siblings.Except(Members.Select(member => member.Volume)).Any()
+            ? Release(
+                BackupPhase.Queued, Members.Select(one => one with { Group = "", StoppedAt = null, Warning = "" }))
+            : null;
+    }
+
+    private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
+    {
+        if (ActiveOf(run) is [var own] && RunGroups.MissingFrom(state, Members, history) is { } missing)
+            return Fail($"volume {missing} must be saved in the same stop, but is not on node {own.Hostname}: "
+                + "restore it, start its service, or remove its backup policy");
+        var (kind, catalog) = (SnapshotNames.KindOf(run), new BackupCatalog(state));
+        List<BackupRun> prepared = [];
+        List<string> warnings = [];
+        foreach (var member in Members)
+        {
+            var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
+            if (listed.IsNewRepository
+                && catalog.BackupsOf(run.Namespace, member.Volume).Any(earlier =>
+                    earlier.Phase == BackupPhase.Succeeded
+                    && earlier.Settings.Repository.Location == repository.Location))
+                warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
+                    + "new one was created");
+            var lineage = "";
+            if (ActiveOf(member) is [var copy])
+            {
+                lineage = member.AcceptsData ? copy.Lineage
+                    : history.LineageOf(member.Volume).Accepted(copy, repository);
+                if (lineage != copy.Lineage)
+                    warnings.Add(ReplacedWarning(member));
+                if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
+                    warnings.Add(unsaved);
+            }
+            var parent = history.SnapshotsOf(member.Volume)
+                .LastOrDefault(one => SnapshotNames.KindOf(one) == kind && history.IsOwn(one));
+            prepared.Add(member with
+            {
+                Parent = parent?.Id ?? "", Lineage = lineage,
+                IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Level >= Formats.DataSafety,
+            });
+        }
+        return Enter(
+            kind == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
+            prepared.Select(member => member.Warned(string.Join("; ", warnings.Distinct()))));
+    }
+
+    private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
+        $"{VolumeLineage.ReplacedWarning}, so its earlier snapshots are kept and remain the default of a restore. "
+        + "Restore one, or accept the current data with swarmnet volume backup --accept "
+        + BackupCatalog.Arguments(member.Namespace, member.Volume));
+
+    private ImmutableArray<Change> BeginRestore(SnapshotHistory history)
+    {
+        BackupRun[] members;
+        try
+        {
+            members = new RestoreChoice(state, run, history).Decide();
+        }
+        catch (BackupRunException e)
+        {
+            return Fail(e.Message);
+        }
+        if (!run.Settings.Command.IsEmpty)
+            return Enter(BackupPhase.Importing, members);
+        // A group takes all its holds at once, so that two operations cannot wait for each other.
+        return members.Length > 1 ? Release(BackupPhase.Queued, members) : BeginDownload(members);
+    }
+
+    private ImmutableArray<Change> BeginDownload(BackupRun[] members)
+    {
+        if (state.Node(run.NodeId!.Value) is not { } node)
+            return Fail("the node was removed");
+        foreach (var member in members)
+            VolumeSwitch.Begin(_draft, EngineNames.Of(member.Namespace, member.Volume), node, HoldOf(member));
+        return Enter(BackupPhase.Restoring, members);
+    }
+
+    private ImmutableArray<Change> EndRestore(BackupRun[] members)
+    {
+        foreach (var member in members)
+            if (member.Lineage.Length > 0 && ActiveOf(member) is [var copy] && copy.NodeId == member.NodeId)
+                _draft.Put(copy with { Origin = member.Lineage });
+        return Release(BackupPhase.Succeeded, members);
+    }
+
+    /// <returns>why the copy that the run reads or fills is unusable; null if it is not</returns>
+    private string? LossOf(BackupRun member)
+    {
+        if (member.IsRestore)
+            return TargetOf(member) is { } target && IsReachable(target)
+                ? null
+                : "the node with the restored copy is unavailable";
+        return ActiveOf(member) is [var copy] && IsHeldBy(copy, member) && copy.NodeId == member.NodeId
+            ? ProblemOf(state.Node(copy.NodeId), copy.Hostname)
+            : "the volume was replaced during the backup";
+    }
+
+    private IReadOnlyList<Volume> CopiesOf(BackupRun member) =>
+        member.IsCluster ? [] : _draft.CopiesOf(EngineNames.Of(member.Namespace, member.Volume));
+
+    private Volume[] ActiveOf(BackupRun member) => [.. CopiesOf(member).Where(copy => copy.IsActive)];
+
+    private Volume? TargetOf(BackupRun member) =>
+        CopiesOf(member).FirstOrDefault(copy => copy.IsIncomplete && IsHeldBy(copy, member));
+
+    private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
+
+    private string? ForeignHold(BackupRun[] members) => members
+        .SelectMany(member => CopiesOf(member).Where(copy => !IsHeldBy(copy, member)))
+        .Select(VolumeHolds.TextOf).FirstOrDefault(text => text is not null);
+
+    private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> members)
+    {
+        foreach (var copy in Members.SelectMany(one => CopiesOf(one).Where(copy => IsHeldBy(copy, one))).ToArray())
+            VolumeHolds.Release(_draft, copy);
+        return Enter(phase, run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
+            ? members.Select(member => member with { Downtime = now - stopped })
+            : members);
+    }
+
+    private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> members)
+    {
+        return [.. members.Select(ChangeOf), .. _draft.Changes];
+
+        Change ChangeOf(BackupRun next)
+        {
+            if (phase == BackupPhase.Saving)
+                next = next with { BytesDone = 0, BytesTotal = 0 };
+            next = next with
+            {
+                Phase = phase, PhaseStartedAt = now, Attempts = 0, Waiting = "", Meta = next.Meta.Touched(now),
+            };
+            return next.Meta.Version == 0 ? Change.Create(next) : Change.Update(next);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The result of listing one volume's snapshots.</summary>
+internal sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
+
+/// <summary>
+/// Judges the snapshots of volumes that were saved together. A set is the snapshots of one stop, and a partner is
+/// another volume in a snapshot's set. Restore and retention share this definition of a good snapshot. Pure.
+/// </summary>
+internal sealed class SnapshotHistory
+{
+    private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, VolumeLineage> _lineages = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Volume, string? Set), ResticSnapshot> _bySet = [];
+    private readonly HashSet<string> _failed = [];
+    private readonly ClusterId _cluster;
+
+    public SnapshotHistory(StateSnapshot state, string space, IEnumerable<VolumeSnapshots> listings)
+    {
+        var catalog = new BackupCatalog(state);
+        _cluster = state.Cluster!.Id;
+        foreach (var listing in listings)
+        {
+            var (volume, snapshots) = (listing.Volume, listing.Result.Snapshots);
+            _listings[volume] = listing;
+            _lineages[volume] = new VolumeLineage(state, catalog, space, volume, snapshots);
+            var failures = catalog.BackupsOf(space, volume).Where(run => run.Phase == BackupPhase.Failed).ToArray();
+            foreach (var snapshot in snapshots)
+            {
+                _bySet[(volume, SnapshotNames.SetOf(snapshot))] = snapshot;
+                if (failures.Any(run => SnapshotNames.IsOf(snapshot, run)))
+                    _failed.Add(snapshot.Id);
+            }
+        }
+    }
+
+    public VolumeSnapshots? ListingOf(string volume) => _listings.GetValueOrDefault(volume);
+
+    public VolumeLineage LineageOf(string volume) => _lineages[volume];
+
+    /// <summary>Oldest first.</summary>
+    public ImmutableArray<ResticSnapshot> SnapshotsOf(string volume) => ListingOf(volume)?.Result.Snapshots ?? [];
+
+    public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.IsOwn(snapshot, _cluster);
+
+    /// <returns>the partner's snapshot from the same stop; null if it is missing</returns>
+    public ResticSnapshot? Match(ResticSnapshot snapshot, string partner) =>
+        SnapshotNames.SetOf(snapshot) is { } set ? _bySet.GetValueOrDefault((partner, set)) : null;
+
+    /// <returns>why the snapshot is not restored by default, to follow "snapshot ID"; null if it is good</returns>
+    public string? FlawOf(string volume, ResticSnapshot snapshot)
+    {
+        if (_failed.Contains(snapshot.Id))
+            return "is from a backup that failed";
+        if (_lineages[volume].IsReplaced(snapshot))
+            return $"was taken after volume {volume} was replaced";
+        // Without any snapshot, the partner's repository is unknown or unreadable, which says nothing about one set.
+        foreach (var partner in SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
+        {
+            if (Match(snapshot, partner) is not { } match)
+                return $"has no snapshot of volume {partner} from the same stop";
+            if (_lineages[partner].IsReplaced(match))
+                return $"was taken after volume {partner} was replaced";
+        }
+        return EmptiedIn(volume, snapshot) is [var emptied, ..]
+            ? $"was taken after volume {emptied} was emptied"
+            : null;
+    }
+
+    /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>
+    public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
+    [
+        .. SnapshotNames.PartnersOf(snapshot).Prepend(volume).Where(name =>
+            (name == volume ? snapshot : Match(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
+    ];
+
+    /// <returns>the newest good snapshot, preferably of this cluster; null if there is none</returns>
+    public ResticSnapshot? DefaultOf(string volume) =>
+        SnapshotsOf(volume).OrderBy(IsOwn).LastOrDefault(snapshot => FlawOf(volume, snapshot) is null);
+}

@@ -1,0 +1,98 @@
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The host names, tags and file names of snapshots. Users rely on them with plain restic: never change one.
+/// </summary>
+internal static class SnapshotNames
+{
+    public const string Stop = "stop";
+    public const string Live = "live";
+    public const string Dump = "dump";
+    public const string Cluster = "cluster";
+
+    private const string KindPrefix = "kind=";
+    private const string ClusterPrefix = "cluster=";
+    private const string LineagePrefix = "lineage=";
+    private const string ReplacesPrefix = "replaces=";
+    private const string PartnerPrefix = "with=";
+    private const string AcceptedTag = "accepted";
+
+    /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
+    private const string SetPrefix = "set=";
+
+    private const int LineageLength = 16;
+
+    /// <summary>Only the host of a volume contains a slash, so no volume can reach the cluster's snapshots.</summary>
+    public static string HostOf(string space, string volume) =>
+        volume.Length == 0 ? "swarmnet-cluster" : $"{Namespaces.FromStored(space)}/{volume}";
+
+    public static string FileOf(BackupRun run) => run.IsCluster ? "cluster.bak" : "dump";
+
+    /// <summary>Retention applies to these only, so a new cluster never prunes the backups of a lost one.</summary>
+    public static ImmutableArray<string> OwnerTags(ClusterId cluster) =>
+        [ResticSnapshot.Tag, ClusterPrefix + cluster.Value];
+
+    public static bool IsOwn(ResticSnapshot snapshot, ClusterId cluster) =>
+        snapshot.Tags.Contains(ClusterPrefix + cluster.Value);
+
+    /// <returns>the id of the cluster that took the snapshot; null if it is <paramref name="own"/></returns>
+    public static string? OtherClusterOf(ResticSnapshot snapshot, ClusterId own) =>
+        ValuesOf(snapshot, ClusterPrefix).FirstOrDefault(id => id != own.Value);
+
+    /// <summary>The partners come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
+    /// <param name="copy">null for the cluster state</param>
+    public static ImmutableArray<string> TagsOf(BackupRun run, ClusterId cluster, Volume? copy, BackupRun[] members)
+    {
+        List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
+        if (copy is not null)
+            tags.Add(LineagePrefix + copy.Lineage);
+        if (copy is not null && copy.Lineage != run.Lineage)
+            tags.Add(ReplacesPrefix + run.Lineage);
+        if (run.AcceptsData)
+            tags.Add(AcceptedTag);
+        if (run.Group.Length > 0)
+            tags.Add($"{SetPrefix}{run.Group}/{members.Length}");
+        return [.. tags, .. members.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
+    }
+
+    /// <summary>The run has saved the snapshot, or restores it. A run may know only a prefix of the id.</summary>
+    public static bool IsOf(ResticSnapshot snapshot, BackupRun run) =>
+        run.Snapshot.Length > 0 && snapshot.Id.StartsWith(run.Snapshot, StringComparison.Ordinal);
+
+    public static bool IsEmpty(ResticSnapshot snapshot) => snapshot.Tags.Contains(ResticSnapshot.EmptyTag);
+
+    public static bool IsAccepted(ResticSnapshot snapshot) => snapshot.Tags.Contains(AcceptedTag);
+
+    public static bool HasLineage(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).Any();
+
+    /// <summary>A snapshot from before version 0.4 has a lineage of its own.</summary>
+    public static string LineageOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).FirstOrDefault()
+        ?? snapshot.Id[..Math.Min(LineageLength, snapshot.Id.Length)];
+
+    /// <returns>the accepted lineage when the snapshot was taken; null if that was the snapshot's own</returns>
+    public static string? ReplacedLineageOf(ResticSnapshot snapshot) =>
+        ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
+
+    /// <returns>equal for the snapshots of one stop; null for a volume that was saved alone</returns>
+    public static string? SetOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SetPrefix).FirstOrDefault();
+
+    /// <summary>Plain names of the other volumes of its set.</summary>
+    public static IEnumerable<string> PartnersOf(ResticSnapshot snapshot) => ValuesOf(snapshot, PartnerPrefix);
+
+    public static bool HasUnlistedPartners(ResticSnapshot snapshot) =>
+        SetOf(snapshot)?.EndsWith($"/{PartnersOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
+
+    public static string KindOf(BackupRun run) => run.IsCluster ? Cluster : run.Settings.Consistency switch
+    {
+        BackupConsistency.Stop => Stop,
+        BackupConsistency.Live => Live,
+        BackupConsistency.Command => Dump,
+    };
+
+    public static string KindOf(ResticSnapshot snapshot) =>
+        Array.Find([Stop, Live, Dump, Cluster], kind => snapshot.Tags.Contains(KindPrefix + kind)) ?? "";
+
+    /// <summary>Everyone with the repository's password can write tags, so odd values are ignored.</summary>
+    private static IEnumerable<string> ValuesOf(ResticSnapshot snapshot, string prefix) => snapshot.Tags
+        .Where(tag => tag.StartsWith(prefix, StringComparison.Ordinal)).Select(tag => tag[prefix.Length..])
+        .Where(value => value.Length > 0 && value.All(c => char.IsAsciiLetterOrDigit(c) || "_.-/".Contains(c)));
+}

@@ -1,0 +1,58 @@
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Decides which snapshots the retention removes. Pure.</summary>
+/// <param name="rulesOf">by volume; null without a policy</param>
+internal sealed class SnapshotRetention(SnapshotHistory history, Func<string, BackupRetention?> rulesOf)
+{
+    private const int DaysPerWeek = 7;
+    private const int MonthsPerYear = 12;
+
+    private readonly Dictionary<string, HashSet<string>> _kept = new(StringComparer.Ordinal);
+
+    /// <summary>Oldest first. A set stays whole while the policy of any of its volumes keeps it.</summary>
+    public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
+        history.IsOwn(snapshot) && !KeptBy(volume).Contains(snapshot.Id)
+        && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
+
+    /// <summary>As <c>restic forget</c>: the newest snapshot of each of the last periods that have one.</summary>
+    private static IEnumerable<ResticSnapshot> Apply(BackupRetention rules, IReadOnlyList<ResticSnapshot> newestFirst)
+    {
+        return rules.KeepsAll ? newestFirst :
+        [
+            .. newestFirst.Take(rules.Last),
+            .. Periods(rules.Hourly, time => time.Ticks / TimeSpan.TicksPerHour),
+            .. Periods(rules.Daily, time => time.Ticks / TimeSpan.TicksPerDay),
+            // Tick 0 is on a Monday.
+            .. Periods(rules.Weekly, time => time.Ticks / TimeSpan.TicksPerDay / DaysPerWeek),
+            .. Periods(rules.Monthly, time => (time.Year * MonthsPerYear) + time.Month),
+        ];
+
+        IEnumerable<ResticSnapshot> Periods(int count, Func<DateTime, long> periodOf) =>
+            newestFirst.DistinctBy(snapshot => periodOf(snapshot.Time.UtcDateTime)).Take(count);
+    }
+
+    private bool IsNeededBy(string partner, ResticSnapshot snapshot)
+    {
+        if (rulesOf(partner) is null)
+            return false;
+        return history.ListingOf(partner) is not { Result.Error: "" }
+            || (history.Match(snapshot, partner) is { } match && KeptBy(partner).Contains(match.Id));
+    }
+
+    private HashSet<string> KeptBy(string volume)
+    {
+        if (_kept.TryGetValue(volume, out var kept))
+            return kept;
+        var rules = rulesOf(volume) ?? new BackupRetention();
+        var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
+        // The good snapshots are counted by themselves, so that no other one takes their places.
+        var good = all.FindAll(snapshot => history.FlawOf(volume, snapshot) is null);
+        // A replacement may have gained real data before it was replaced in turn.
+        var undecided = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
+            .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
+        // Without it, the later empty snapshots would count as emptied again.
+        var acceptance = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
+        return _kept[volume] =
+            [.. Apply(rules, good).Concat([.. Apply(rules, all), .. undecided, .. acceptance]).Select(one => one.Id)];
+    }
+}

@@ -1,0 +1,180 @@
+using System.Diagnostics;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>One request of a step. The executor adds the repository's secrets, and sets the result.</summary>
+internal sealed class StepCall(BackupRepository repository, ResticStreamRequest request)
+{
+    public BackupRepository Repository { get; } = repository;
+
+    public ResticStreamRequest Request { get; } = request;
+
+    public ResticResult Result { get; set; } = new();
+}
+
+/// <summary>The restic requests of the step of a run's phase. Pure; one instance for each attempt.</summary>
+internal sealed class StepPlan(StateSnapshot state, BackupRun run)
+{
+    /// <summary>For opening a repository and listing its snapshots.</summary>
+    public static readonly TimeSpan ListStallLimit = TimeSpan.FromSeconds(45);
+
+    /// <summary>Bounds a request. The next backup removes more.</summary>
+    private const int MaxForgotten = 500;
+
+    private static readonly TimeSpan StallLimit = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan StallLimitWhileStopped = TimeSpan.FromMinutes(2);
+
+    private readonly BackupCatalog _catalog = new(state);
+    private readonly BackupRun[] _members = RunGroups.MembersOf(state, run);
+    private readonly List<VolumeSnapshots> _listings = [];
+
+    /// <summary>Valid after <see cref="Calls"/> has ended.</summary>
+    public ResticResult Result { get; private set; } = new();
+
+    /// <inheritdoc cref="Result"/>
+    public IReadOnlyList<VolumeSnapshots> Listings => _listings;
+
+    /// <summary>The copy that the step reads or fills.</summary>
+    /// <exception cref="BackupRunException">the run no longer holds it</exception>
+    public Volume Copy => state.Volumes
+        .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
+        .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run)
+            && (run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive))
+        ?? throw BackupRunException.Conflict("the volume was replaced meanwhile");
+
+    private bool HasFailed => Result.Error.Length > 0;
+
+    /// <summary>Lazy: each call must have its result before the next one is taken.</summary>
+    /// <exception cref="BackupRunException">the step cannot be executed</exception>
+    public IEnumerable<StepCall> Calls() => (run.Phase switch
+    {
+        BackupPhase.Preparing when run.IsRestore => ListMembers(ResticOperation.List).Concat(ListPartners()),
+        BackupPhase.Preparing => ListMembers(ResticOperation.Prepare),
+        BackupPhase.Pruning => Prune(),
+        _ => Transfer(),
+    }).TakeWhile(_ => !HasFailed);
+
+    private ResticStreamRequest Request(ResticOperation operation, string volume) => new()
+    {
+        Operation = operation, RunId = run.Id, Host = SnapshotNames.HostOf(run.Namespace, volume),
+        StallLimit = operation is ResticOperation.List or ResticOperation.Prepare ? ListStallLimit : StallLimit,
+    };
+
+    private IEnumerable<StepCall> Transfer()
+    {
+        var operation = (run.Phase, SnapshotNames.KindOf(run)) switch
+        {
+            (BackupPhase.Precopying, _) => ResticOperation.Precopy,
+            (BackupPhase.Saving, SnapshotNames.Stop) => ResticOperation.BackUpStopped,
+            (BackupPhase.Saving, SnapshotNames.Live) => ResticOperation.BackUpLive,
+            (BackupPhase.Saving, _) => ResticOperation.BackUpStream,
+            (BackupPhase.Restoring, _) => ResticOperation.RestoreFiles,
+            (BackupPhase.Importing, _) => ResticOperation.RestoreStream,
+            _ => throw new UnreachableException(),
+        };
+        var copy = run.IsCluster ? null : Copy;
+        var request = Request(operation, run.IsRestore ? run.Source : run.Volume) with
+        {
+            Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!.Id, copy, _members),
+            Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
+            FileName = SnapshotNames.FileOf(run),
+            Volume = copy is null ? null : VolumeReference.To(copy),
+        };
+        if (operation == ResticOperation.BackUpStopped)
+            request = request with { RereadSince = run.PrecopiedAt, StallLimit = StallLimitWhileStopped };
+        var call = new StepCall(run.Settings.Repository, request);
+        yield return call;
+        Result = call.Result;
+    }
+
+    /// <summary>In turn, because two concurrent initializations would damage a repository.</summary>
+    private IEnumerable<StepCall> ListMembers(ResticOperation operation)
+    {
+        foreach (var member in _members)
+        {
+            var volume = run.IsRestore ? member.Source : member.Volume;
+            var call = new StepCall(member.Settings.Repository, Request(operation, volume));
+            yield return call;
+            var result = call.Result;
+            if (run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0
+                && !result.Snapshots.Any(one => SnapshotNames.IsOf(one, run)))
+            {
+                // A listing has only the newest snapshots.
+                var older = new StepCall(call.Repository, call.Request with { Snapshot = run.Snapshot });
+                yield return older;
+                result = older.Result with { Snapshots = [.. older.Result.Snapshots, .. result.Snapshots] };
+            }
+            _listings.Add(new(volume, call.Repository, result));
+            FailOn(result, member);
+        }
+    }
+
+    /// <summary>An error stays in the listing: it matters only for the snapshots that have this partner.</summary>
+    private IEnumerable<StepCall> ListPartners()
+    {
+        var partners = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
+            .SelectMany(SnapshotNames.PartnersOf).Except(_listings.Select(listing => listing.Volume))
+            .Take(RunGroups.MaxVolumes).ToArray();
+        var usual = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
+        foreach (var partner in partners)
+        {
+            // A repository that the request names stands in for the policy's, also for partners that share that.
+            var own = _catalog.PolicyOf(run.Namespace, partner)?.Settings.Repository;
+            var repository = own is null || own.Location == usual?.Location ? run.Settings.Repository : own;
+            var call = new StepCall(repository, Request(ResticOperation.List, partner));
+            yield return call;
+            _listings.Add(new(partner, repository, call.Result));
+        }
+    }
+
+    private IEnumerable<StepCall> Prune()
+    {
+        if (!_members.All(member => BackupPlanner.MayPrune(state, member)))
+            throw BackupRunException.Conflict("a restore is reading the repository");
+        if (_members.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
+            foreach (var call in ListMembers(ResticOperation.List).Concat(ListPartners()))
+                yield return call;
+        var history = new SnapshotHistory(state, run.Namespace, _listings);
+        var retention = new SnapshotRetention(history, volume =>
+            (Array.Find(_members, member => member.Volume == volume)?.Settings
+                ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings)?.Retention);
+        foreach (var member in _members)
+        {
+            var call = new StepCall(member.Settings.Repository, PruneRequest(member, history, retention));
+            yield return call;
+            FailOn(call.Result, member);
+            if (history.SnapshotsOf(member.Volume).Any(
+                one => SnapshotNames.IsOf(one, member) && history.LineageOf(member.Volume).IsEmptied(one)))
+                Result = Result with { Warning = EmptiedWarning(member) };
+        }
+    }
+
+    private static string EmptiedWarning(BackupRun member) =>
+        $"volume {member.Volume} has no files, so its earlier snapshots are kept. Restore one, or accept the empty "
+        + $"volume with swarmnet volume backup --accept {BackupCatalog.Arguments(member.Namespace, member.Volume)}";
+
+    private ResticStreamRequest PruneRequest(BackupRun member, SnapshotHistory history, SnapshotRetention retention)
+    {
+        var request =
+            Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!.Id) };
+        // A node whose clock is behind does not date the new snapshot as the newest.
+        var expired = retention.Expired(member.Volume).Where(one => !SnapshotNames.IsOf(one, member));
+        if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
+            || node.Abilities.HasFlag(AgentAbilities.DataSafety))
+            return request with { Forget = [.. expired.Take(MaxForgotten).Select(one => one.Id)] };
+        // An older agent only runs restic's own retention, which knows neither sets nor lineages.
+        if (history.SnapshotsOf(member.Volume).All(
+            one => SnapshotNames.SetOf(one) is null && history.FlawOf(member.Volume, one) is null))
+            return request with { Retention = member.Settings.Retention };
+        if (expired.Any())
+            Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
+        return request;
+    }
+
+    private void FailOn(ResticResult result, BackupRun member)
+    {
+        if (result.Error.Length > 0)
+            Result = result with { Error = RunGroups.ErrorOf(member, result.Error) };
+    }
+}

@@ -1,0 +1,102 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>
+/// Tells the snapshots of a volume's accepted data from those taken after the volume was replaced, possibly by an empty
+/// one. Tags decide. The runs and the copy are evidence only where tags are missing, as before version 0.4. Pure.
+/// </summary>
+internal sealed class VolumeLineage
+{
+    /// <summary>Earlier versions stored this warning too: do not reword it.</summary>
+    public const string ReplacedWarning = "the volume was replaced";
+
+    private readonly ClusterId _cluster;
+    private readonly Volume? _copy;
+    private readonly BackupRun[] _succeeded;
+    private readonly ImmutableArray<ResticSnapshot> _snapshots;
+    private readonly HashSet<string> _replaced;
+    private readonly HashSet<string> _emptied = [];
+
+    /// <param name="snapshots">oldest first</param>
+    public VolumeLineage(
+        StateSnapshot state, BackupCatalog catalog, string space, string volume,
+        ImmutableArray<ResticSnapshot> snapshots)
+    {
+        (_cluster, _snapshots) = (state.Cluster!.Id, snapshots);
+        _copy = BackupCatalog.ActiveCopies(state, space, volume) is [var copy] ? copy : null;
+        _succeeded =
+        [
+            .. catalog.Runs[BackupPolicy.KeyOf(space, volume)]
+                .Where(run => run is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
+                .OrderBy(run => run.PhaseStartedAt),
+        ];
+        _replaced =
+        [
+            .. snapshots.Where(one => SnapshotNames.ReplacedLineageOf(one) is not null).Concat(ReplacedWithoutTags())
+                .Select(one => one.Id),
+        ];
+        var hadFiles = false;
+        foreach (var snapshot in snapshots.Where(one => !IsReplaced(one)))
+        {
+            if (!SnapshotNames.IsEmpty(snapshot))
+                hadFiles = true;
+            else if (SnapshotNames.IsAccepted(snapshot))
+                hadFiles = false;
+            else if (hadFiles)
+                _emptied.Add(snapshot.Id);
+        }
+    }
+
+    private ResticSnapshot? LastAccepted => _snapshots.Where(one => !IsReplaced(one)).OrderBy(IsOwn).LastOrDefault();
+
+    public bool IsReplaced(ResticSnapshot snapshot) => _replaced.Contains(snapshot.Id);
+
+    /// <summary>The volume kept its lineage but lost all its files, and no backup has accepted that.</summary>
+    public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
+
+    /// <summary>The lineage that a volume has once the snapshot is restored into it.</summary>
+    public string AfterRestoreOf(ResticSnapshot snapshot) =>
+        SnapshotNames.LineageOf(IsReplaced(snapshot) ? snapshot : LastAccepted!);
+
+    /// <summary>The lineage of the accepted data. If the copy has another one, the volume was replaced.</summary>
+    public string Accepted(Volume copy, BackupRepository repository)
+    {
+        var last = LastAccepted;
+        if (last is not null && SnapshotNames.HasLineage(last))
+            return SnapshotNames.LineageOf(last);
+        if (last is not null)
+            return Continues(copy, last) ? copy.Lineage : SnapshotNames.LineageOf(last);
+        // After a failover, a folder repository is the new node's own, and lacks the earlier snapshots.
+        return _snapshots.Select(SnapshotNames.ReplacedLineageOf).LastOrDefault(lineage => lineage is not null)
+            ?? _succeeded.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.Lineage
+            ?? copy.Lineage;
+    }
+
+    private bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.IsOwn(snapshot, _cluster);
+
+    private bool Continues(Volume copy, ResticSnapshot untagged)
+    {
+        if (!IsOwn(untagged) || _snapshots.Any(one => IsReplaced(one) && SnapshotNames.LineageOf(one) == copy.Lineage))
+            return false;
+        return _succeeded is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
+    }
+
+    private IEnumerable<ResticSnapshot> ReplacedWithoutTags()
+    {
+        var untagged = _snapshots.Where(one => !SnapshotNames.HasLineage(one)).ToList();
+        var warned = untagged.FindAll(one => _succeeded.Any(run => !run.IsRestore && SnapshotNames.IsOf(one, run)
+            && run.Warning.Contains(ReplacedWarning, StringComparison.Ordinal)));
+        List<ResticSnapshot> found = [.. warned];
+        // The runs cover only the newest snapshots of the replacement.
+        if (warned.Count > 0 && _copy is { Origin: "" } && _succeeded[^1].Lineage != _copy.Lineage)
+            found.AddRange(untagged.Where(one => IsOwn(one) && one.Time > _copy.Meta.CreatedAt));
+        // A later backup or restore has named the last accepted snapshot, which outlasts the runs.
+        foreach (var later in _snapshots.DistinctBy(SnapshotNames.ReplacedLineageOf))
+            found.AddRange(Between(SnapshotNames.ReplacedLineageOf(later), later.Time));
+        return _copy is null ? found : found.Concat(Between(_copy.Lineage, _copy.Meta.CreatedAt));
+
+        IEnumerable<ResticSnapshot> Between(string? lineage, DateTimeOffset end) =>
+            untagged.SkipWhile(one => SnapshotNames.LineageOf(one) != lineage).Skip(1).Where(one => one.Time < end);
+    }
+}

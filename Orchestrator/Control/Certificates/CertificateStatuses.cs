@@ -1,0 +1,88 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Certificates;
+
+internal enum CertificateState
+{
+    /// <summary>There is no certificate from the wanted source yet, and no attempt has failed.</summary>
+    Pending,
+
+    Valid,
+
+    /// <summary>From Let's Encrypt's test CA, which clients do not trust.</summary>
+    Staging,
+
+    /// <summary>Valid, but a user's certificate is close to its expiry, or a renewal is long overdue.</summary>
+    Expiring,
+
+    /// <summary>The last attempt failed. An earlier certificate may still be served.</summary>
+    Failing,
+
+    Expired,
+
+    /// <summary>No service needs it.</summary>
+    Unused,
+}
+
+/// <summary>What may be shown about a host's certificate.</summary>
+internal sealed record CertificateStatus(string Host, CertificateState State)
+{
+    public CertificateSource Source { get; init; }
+
+    /// <summary>Of the certificate that is served; empty if there is none.</summary>
+    public string Issuer { get; init; } = "";
+
+    /// <summary>Of the certificate that is served; null if there is none.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
+    public string Error { get; init; } = "";
+
+    /// <summary>The next retry or renewal; null if none is scheduled.</summary>
+    public DateTimeOffset? NextAttempt { get; init; }
+}
+
+/// <summary>The status of certificates for the API, <c>explain</c>, <c>doctor</c> and metrics. Pure.</summary>
+internal static class CertificateStatuses
+{
+    private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
+
+    /// <param name="state">a namespace's view hides the certificates of other namespaces</param>
+    /// <param name="host">of a route with TLS</param>
+    public static CertificateStatus Of(StateSnapshot state, string host, DateTimeOffset now) =>
+        state.All(StoredKinds.Certificates).GetValueOrDefault(host) is { } row && IsVisible(state, row)
+            ? Of(row, now)
+            : new CertificateStatus(host, CertificateState.Pending);
+
+    public static CertificateStatus Of(DomainCertificate row, DateTimeOffset now) => new(row.Host, StateOf(row, now))
+    {
+        Source = row.Source == CertificateSource.None ? row.Current?.Source ?? row.Source : row.Source,
+        Issuer = row.Current?.Issuer ?? "",
+        ExpiresAt = row.Current?.NotAfter,
+        Error = row.Failure?.Error ?? "",
+        NextAttempt = row.Source == CertificateSource.None ? null
+            : row.Failure is { } failure ? failure.RetryAt
+            : row.Current?.Source == row.Source ? row.Current.RenewAt
+            : null,
+    };
+
+    public static bool IsVisible(StateSnapshot state, DomainCertificate row) =>
+        state.Scope is null || state.Scope == row.Namespace;
+
+    private static CertificateState StateOf(DomainCertificate row, DateTimeOffset now)
+    {
+        if (row.Source == CertificateSource.None)
+            return CertificateState.Unused;
+        if (row.Current?.NotAfter <= now)
+            return CertificateState.Expired;
+        if (row.Failure is not null)
+            return CertificateState.Failing;
+        if (row.Current is not { } current || current.Source != row.Source)
+            return CertificateState.Pending;
+        if (current.Origin == AcmeSettings.LetsEncryptStaging)
+            return CertificateState.Staging;
+        var left = current.NotAfter - now;
+        return left < ExpiryWarning && left < (current.NotAfter - current.NotBefore) / 6
+            ? CertificateState.Expiring
+            : CertificateState.Valid;
+    }
+}

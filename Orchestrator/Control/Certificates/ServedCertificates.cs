@@ -1,0 +1,33 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Certificates;
+
+/// <summary>
+/// What nodes receive. The leader copies certificates of every source into <see cref="StoredKinds.Certificates"/>, so
+/// the result depends only on the service and on the rows of its hosts. Pure.
+/// </summary>
+internal static class ServedCertificates
+{
+    public static ImmutableArray<ServedCertificate> Of(StateSnapshot state, Service service)
+    {
+        if (!GatewayOptions.Domains.IsSet(service.Spec) || GatewayOptions.Tls.Of(service.Spec) == TlsMode.Off)
+            return [];
+        var rows = state.All(StoredKinds.Certificates);
+        var served = ImmutableArray.CreateBuilder<ServedCertificate>();
+        foreach (var host in CertificateSources.HostsOf(service.Spec))
+            if (rows.GetValueOrDefault(host) is { Current: { } current } row && row.Namespace == service.Namespace)
+                served.Add(new ServedCertificate
+                {
+                    Host = host, Chain = current.Chain, PrivateKey = current.PrivateKey,
+                });
+        return served.ToImmutable();
+    }
+
+    /// <summary>Depends on <see cref="StoredKinds.Acme"/> and <see cref="StoredKinds.AcmeAccounts"/>.</summary>
+    /// <returns>empty until a host needs the current directory</returns>
+    public static string Thumbprint(StateSnapshot state) => AccountOf(state)?.Thumbprint ?? "";
+
+    public static AcmeAccount? AccountOf(StateSnapshot state) =>
+        state.All(StoredKinds.AcmeAccounts).GetValueOrDefault(CertificateSources.SettingsOf(state).DirectoryUrl);
+}

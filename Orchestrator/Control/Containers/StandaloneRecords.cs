@@ -1,0 +1,45 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Containers;
+
+/// <summary>A container as its engine lists it.</summary>
+/// <param name="RecordId">the <see cref="StandaloneContainer.Id"/> in its label; empty without one</param>
+internal sealed record ObservedContainer(
+    string Id, string RecordId, string Name, bool IsActive, ImmutableArray<PortConfig> BoundPorts);
+
+/// <summary>Corrects the records of standalone containers from what their engine reports. Pure.</summary>
+internal static class StandaloneRecords
+{
+    /// <summary>After this time, a reservation without a container was abandoned by its manager.</summary>
+    public static readonly TimeSpan ReservationLifetime = TimeSpan.FromMinutes(2);
+
+    /// <param name="state">read before the listing, so that it has no container that the listing could miss</param>
+    /// <returns>independent changes: the log refuses those whose record is newer</returns>
+    public static IEnumerable<Change> Decide(
+        StateSnapshot state, NodeId node, IReadOnlyList<ObservedContainer> listed, DateTimeOffset now)
+    {
+        var byId = listed.ToLookup(container => container.Id);
+        var byLabel = listed.ToLookup(container => container.RecordId);
+        foreach (var stored in state.Standalones.Values.Where(container => container.NodeId == node))
+        {
+            var isReserved = stored.ContainerId.Length == 0;
+            if ((isReserved ? byLabel[stored.Id] : byId[stored.ContainerId]).FirstOrDefault() is not { } container)
+            {
+                if (!isReserved || now - stored.Meta.UpdatedAt > ReservationLifetime)
+                    yield return Change.Delete(stored);
+                continue;
+            }
+            var nameOwner = state.Named(StoredKinds.Standalones, container.Name)?.Id ?? stored.Id;
+            var hasSamePorts = container.BoundPorts.SequenceEqual(stored.BoundPorts);
+            var seen = stored with
+            {
+                ContainerId = container.Id,
+                Name = nameOwner == stored.Id ? container.Name : "",
+                IsActive = container.IsActive,
+                BoundPorts = hasSamePorts ? stored.BoundPorts : container.BoundPorts,
+            };
+            if (seen != stored)
+                yield return Change.Update(seen with { Meta = stored.Meta.Touched(now) });
+        }
+    }
+}

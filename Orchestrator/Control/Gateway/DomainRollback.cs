@@ -1,0 +1,69 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>
+/// A rollback of tasks keeps the service's later labels. This restores those options for domains, the mesh and network
+/// policies that cannot work with the earlier tasks. Pure.
+/// </summary>
+internal static class DomainRollback
+{
+    /// <param name="tasks">the revision whose tasks are restored</param>
+    /// <param name="merged">the current spec with the template of that revision</param>
+    public static ServiceSpec Fit(StateSnapshot state, ServiceRevision tasks, ServiceSpec merged)
+    {
+        if (!merged.Labels.Keys.Any(label => GatewayRules.Owns(label) || IsPolicy(label)))
+            return merged;
+        var template = TemplateIdentity.Canonical(tasks.Spec);
+        var last = state.RevisionsOf(tasks.ServiceId)
+            .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
+        var fitted = WithPorts(merged, last);
+        if (!CanBeServed(state, fitted, last))
+            fitted = With(merged, last, GatewayRules.DependsOnProxy);
+        if (CanBeEnforced(state, fitted))
+            return fitted;
+        fitted = With(fitted, last, IsPolicy);
+        // The earlier policy may have had a network only through a domain.
+        return CanBeEnforced(state, fitted) ? fitted : With(fitted, last, GatewayRules.DependsOnProxy);
+    }
+
+    private static ServiceSpec WithPorts(ServiceSpec spec, ServiceSpec last)
+    {
+        var domains = GatewayOptions.Domains;
+        var hasDomains = domains.IsSet(last) && domains.IsSet(spec);
+        if (hasDomains || (HttpOptions.Ports.IsSet(last) && HttpOptions.Ports.IsSet(spec)))
+            spec = With(spec, last, label => label == HttpOptions.Ports.Label);
+        if (!hasDomains)
+            return spec;
+        spec = With(spec, last, label => label == GatewayOptions.Port.Label);
+        var earlier = ItemsOf(last).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
+        var items = ItemsOf(spec);
+        var restored = Array.ConvertAll(items, item => earlier[domains.Type.ItemKey!(item)].FirstOrDefault(item));
+        return restored.SequenceEqual(items) ? spec
+            : restored.SequenceEqual(ItemsOf(last)) ? With(spec, last, label => label == domains.Label)
+            : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
+
+        string[] ItemsOf(ServiceSpec one) => OptionTypes.SplitItems(domains.TextIn(one)!, allowsCommas: false);
+    }
+
+    private static bool CanBeServed(StateSnapshot state, ServiceSpec spec, ServiceSpec last) =>
+        GatewayRules.Problem(spec) is null && RouteAdmission.NetworkProblem(state, spec) is null
+        && (!GatewayOptions.ChangesNetworks(spec) || GatewayOptions.ChangesNetworks(last));
+
+    /// <summary>All traffic of the tasks must pass the router.</summary>
+    private static bool CanBeEnforced(StateSnapshot state, ServiceSpec spec) =>
+        !OptionRules.Active(spec).Any(NetworkPolicyOptions.All.Contains)
+        || (state.NetworksOf(spec) is { IsEmpty: false } carried
+            && spec.Template.Networks.All(one => carried.Any(network => network.Id.Value == one.Network)));
+
+    private static bool IsPolicy(string label) =>
+        ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);
+
+    private static ServiceSpec With(ServiceSpec spec, ServiceSpec source, Func<string, bool> isRestored) => spec with
+    {
+        Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(isRestored))
+            .SetItems(source.Labels.Where(label => isRestored(label.Key))),
+    };
+}

@@ -1,0 +1,61 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>The secrets that domains name. Unlike those of tasks, they always mean the current version. Pure.</summary>
+internal static class DomainSecrets
+{
+    public static IEnumerable<Secret> Of(StateSnapshot state, ServiceSpec spec) =>
+        GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<Secret>();
+
+    public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
+        file is Secret { IsReplaced: false }
+            ? state.Claims.StartingWith(RouteIndex.OnSecret(file.Namespace, file.Name))
+                .Select(claim => state.Unscoped.Services[claim.Value])
+            : [];
+
+    /// <summary>
+    /// Docker's client does not add the stack's prefix to names in labels. A name that exists is kept, so that a stored
+    /// spec never changes its meaning.
+    /// </summary>
+    public static ServiceSpec Resolve(StateSnapshot state, ServiceSpec spec)
+    {
+        if (!GatewayOptions.SecretsOf(spec).Any() || !spec.Labels.TryGetValue(StackLabels.Namespace, out var stack))
+            return spec;
+        var own = state.In(spec.Namespace);
+        return spec with
+        {
+            Labels = GatewayOptions.RenameSecrets(spec.Labels, name =>
+                own.SecretNamed(name) is null && own.SecretNamed($"{stack}_{name}") is { } secret ? secret.Name : name),
+        };
+    }
+
+    /// <returns>why the secret of <c>--domain-basic-auth</c> cannot be used, or null</returns>
+    public static string? BasicAuthProblem(StateSnapshot state, ServiceSpec spec)
+    {
+        if (GatewayOptions.BasicAuth.Of(spec) is not { Length: > 0 } name)
+            return null;
+        if (state.In(spec.Namespace).SecretNamed(name) is not { } secret)
+            // The value is not quoted if it may be a password line that was given in place of a name.
+            return name.Contains(':', StringComparison.Ordinal)
+                ? "--domain-basic-auth takes the name of a secret with an htpasswd file, not a user and password"
+                : $"--domain-basic-auth: secret {name} not found: create it with "
+                    + $"'htpasswd -nB USER | swarmnet secret create{Namespaces.Flag(spec.Namespace)} {name} -'";
+        return ContentProblem(secret) is { } problem ? $"--domain-basic-auth: secret {name}: {problem}" : null;
+    }
+
+    /// <returns>why a service cannot use this next version of a secret as its htpasswd file, or null</returns>
+    public static string? RotationProblem(StateSnapshot state, Secret next) =>
+        UsersOf(state, next).FirstOrDefault(service =>
+            GatewayOptions.BasicAuth.Of(service.Spec).Equals(next.Name, StringComparison.OrdinalIgnoreCase)) is { } user
+        && ContentProblem(next) is { } problem
+            ? $"service {user.Spec.Name} uses this secret as its htpasswd file: {problem}"
+            : null;
+
+    private static string? ContentProblem(Secret secret) => secret.IsTemplate
+        ? "a template is expanded only for tasks: store the file without a template driver"
+        : secret.Driver is not null ? "a driver provides values only to tasks: use a secret with stored data"
+        : HtpasswdFile.Problem(secret.Data.Span);
+}

@@ -1,0 +1,105 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <param name="IsConflict">another object has what the service needs</param>
+/// <param name="Owner">the name of the conflicting service; null unless it is in the same namespace</param>
+internal sealed record RouteRefusal(string Message, bool IsConflict = false, string? Owner = null);
+
+/// <summary>Decides whether a service may have its domains and HTTP options. Pure.</summary>
+internal static class RouteAdmission
+{
+    /// <summary>Browsers give up after about 20.</summary>
+    private const int MaxRedirects = 10;
+
+    /// <param name="wanted">new, or the stored one with another spec; with resolved networks and secrets</param>
+    public static RouteRefusal? Check(StateSnapshot state, Service wanted)
+    {
+        var (spec, old) = (wanted.Spec, state.Unscoped.Service(wanted.Id));
+        var changesAuth = old is null || GatewayOptions.BasicAuth.Of(old.Spec) != GatewayOptions.BasicAuth.Of(spec);
+        if ((GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
+            ?? (changesAuth ? DomainSecrets.BasicAuthProblem(state, spec) : null)) is { } problem)
+            return new(problem);
+        return RouteIndex.IsAffected(old, wanted) ? CheckRoutes(state, wanted) : null;
+    }
+
+    /// <summary>Checks a stored service: older versions stored these labels without knowing them.</summary>
+    /// <returns>why the service would be refused today, or null</returns>
+    public static string? StoredProblem(StateSnapshot state, Service service) =>
+        GatewayRules.InvalidLabels(service.Spec.Labels).FirstOrDefault() ?? GatewayRules.Problem(service.Spec)
+        ?? NetworkProblem(state, service.Spec) ?? CheckRoutes(state, service)?.Message;
+
+    public static string? NetworkProblem(StateSnapshot state, ServiceSpec spec) =>
+        !spec.Template.Networks.IsEmpty && (GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec))
+        && state.NetworksOf(spec).IsEmpty
+            ? "--domain and --http-port require an overlay network, because the proxy cannot reach tasks on the "
+                + "networks of other drivers: add one with --network"
+            : null;
+
+    private static RouteRefusal? CheckRoutes(StateSnapshot state, Service wanted)
+    {
+        // It would keep all other namespaces from every name directly under that label.
+        if (wanted.Namespace.Length > 0 && GatewayOptions.RoutesOf(wanted.Spec)
+            .FirstOrDefault(route => route.Host.Split('.') is ["*", _]) is { } broad)
+            return new($"the wildcard {broad.Host} covers a whole top-level domain, which only the namespace "
+                + $"{Namespaces.Default} may do: use a wildcard such as *.{wanted.Namespace}{broad.Host[1..]}");
+        var index = RouteIndex.Of(state);
+        if (index.ConflictOf(wanted) is { } conflict)
+            return Describe(state, wanted, conflict);
+        return LoopOf(index, wanted) is { } loop ? new(loop) : null;
+    }
+
+    private static RouteRefusal Describe(StateSnapshot state, Service wanted, RouteConflict conflict)
+    {
+        var other = conflict.Other as Service;
+        var name = other is not null && other.Namespace == wanted.Namespace ? other.Spec.Name : null;
+        var owner = name is not null ? $"service {name}"
+            : conflict.Other is not StandaloneContainer container ? "a service of another namespace"
+            : wanted.Namespace.Length > 0 ? "a standalone container"
+            : $"container {container.Name} on node {state.Node(container.NodeId)?.Description.Hostname}";
+        return new(conflict.Kind switch
+        {
+            RouteConflictKind.SameRoute => $"route {conflict.Subject} is already in use by {owner}: remove it from "
+                + "that service first, or use another host or path",
+            RouteConflictKind.OtherNamespace => $"domain {conflict.Subject} is, or overlaps with, a domain of another "
+                + "namespace: a host belongs to one namespace, so use another one or ask an administrator",
+            RouteConflictKind.OtherTlsMode => $"host {conflict.Subject} is shared with {owner}, which has --domain-tls "
+                + $"{GatewayOptions.Tls.TextIn(other!.Spec) ?? GatewayOptions.Tls.Default}: use the same mode, or "
+                + "remove the host from the other services before you change it",
+            RouteConflictKind.PortPublished => $"domains need ports 80 and 443 of every node, but {owner} publishes "
+                + $"port {RouteIndex.PublishedPort(conflict.Other)}: give it a domain or another port instead",
+            RouteConflictKind.PortOfGateway => $"port '{RouteIndex.PublishedPort(wanted)}' is already in use by the "
+                + $"gateway, because {owner} has a domain: use --domain instead, or publish another port",
+        }, IsConflict: true, name);
+    }
+
+    /// <summary>Follows each redirect as a request for <c>/</c> would, also through other services.</summary>
+    private static string? LoopOf(RouteIndex index, Service wanted)
+    {
+        if (!GatewayOptions.Redirects.IsSet(wanted.Spec))
+            return null;
+        var own = GatewayOptions.RoutesOf(wanted.Spec).Where(route => route.Path.Length == 0)
+            .ToDictionary(route => route.Host, StringComparer.Ordinal);
+        foreach (var start in GatewayOptions.RoutesOf(wanted.Spec).Where(route => route.RedirectTo.Length > 0))
+        {
+            List<HttpRoute> chain = [start];
+            for (var next = Match(start.RedirectTo); next is { RedirectTo.Length: > 0 }; next = Match(next.RedirectTo))
+            {
+                if (chain.Contains(next) || chain.Count == MaxRedirects)
+                    return $"--domain-redirect {start.Host} leads to {start.RedirectTo} and from there into a loop, or "
+                        + $"through more than {MaxRedirects} redirects: redirect to a host that a service serves";
+                chain.Add(next);
+            }
+        }
+        return null;
+
+        HttpRoute? Match(string host) =>
+            Exact(host) ?? (host.Split('.', 2) is [_, var parent] ? Exact($"*.{parent}") : null);
+
+        HttpRoute? Exact(string host) => own.GetValueOrDefault(host)
+            ?? (index.OwnerOf(host, "") is { } other && other.Id != wanted.Id
+                ? GatewayOptions.RoutesOf(other.Spec).First(route => route.Host == host && route.Path.Length == 0)
+                : null);
+    }
+}

@@ -1,0 +1,158 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Scheduling;
+using Orchestrator.Core.Security;
+
+namespace Orchestrator.Control.Images;
+
+internal sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
+{
+    public string Tag => PushedReference.TagOf(Name);
+
+    public ImagePlatform Platform => new(Image.Platform.Architecture, Image.Platform.Os, "");
+}
+
+/// <summary>Which pushed images the cluster has and needs, according to the nodes' descriptions. Pure.</summary>
+internal static class ImageCatalog
+{
+    public static IEnumerable<ImageCopy> Copies(StateSnapshot state) =>
+        state.Nodes.Values.Where(node => !node.Status.HasLeft).SelectMany(CopiesOn);
+
+    public static IEnumerable<ImageCopy> CopiesOn(Node node)
+    {
+        foreach (var image in PushedImage.On(node.Description))
+            if (PushedReference.TryParse(image.Reference, out var name))
+                yield return new ImageCopy(node, image, name);
+    }
+
+    /// <summary>The copies of one version, whatever tag they were pushed with.</summary>
+    public static IEnumerable<ImageCopy> Of(this IEnumerable<ImageCopy> copies, string image)
+    {
+        var name = PushedReference.InEngine(image);
+        return copies.Where(copy => image.EndsWith(copy.Name.Digest, StringComparison.Ordinal)
+            && PushedReference.InEngine(copy.Image.Reference) == name);
+    }
+
+    /// <summary>The version with the name's digest, or else the latest push of its tag.</summary>
+    public static ImageCopy? Resolve(StateSnapshot state, ImageName name)
+    {
+        if (name.Digest.Length > 0)
+            return Copies(state).Of(name.Text).FirstOrDefault();
+        var prefix = PushedReference.TagOf(name) + "@";
+        return Latest(
+            state, Copies(state).Where(copy => copy.Image.Reference.StartsWith(prefix, StringComparison.Ordinal)));
+    }
+
+    /// <summary>Pins a pushed tag that the client left unresolved, which nodes would pull from a registry.</summary>
+    /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
+    public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
+    {
+        if (!Copies(state).Any())
+            return spec;
+        var pinned = spec.Template.MapContainers(Pinned);
+        return pinned.AllImages().SequenceEqual(spec.Template.AllImages()) ? spec : spec with { Template = pinned };
+
+        ContainerSpec Pinned(ContainerSpec container) =>
+            stored?.Template.AllImages().Contains(container.Image) != true
+            && ImageName.TryParse(container.Image, out var name) && name.Digest.Length == 0
+            && Resolve(state, name) is { } latest
+                ? container with { Image = name.PinnedTo(latest.Name.Digest) }
+                : container;
+    }
+
+    /// <summary>Describes a pushed image as a registry would; null if the name was not pushed.</summary>
+    public static RegistryImage? Find(StateSnapshot state, ImageName name) => Resolve(state, name) is { } copy
+        ? new RegistryImage("application/vnd.oci.image.config.v1+json", copy.Name.Digest, copy.Image.Size)
+        {
+            Platforms = [copy.Platform],
+        }
+        : null;
+
+    /// <summary>A node that was down during a push still reports the earlier version under the tag.</summary>
+    public static ImageCopy? Latest(StateSnapshot state, IEnumerable<ImageCopy> ofOneTag) => ofOneTag
+        .Where(copy => copy.Image.TaggedAt > 0).OrderByDescending(copy => copy.Image.TaggedAt)
+        .FirstOrDefault(copy => TagSignature.IsValid(state.Cluster, copy.Image));
+
+    /// <param name="taggedAt">0 for a version that does not have the tag</param>
+    public static ImageStreamRequest ImportRequest(StateSnapshot state, ImageName name, long taggedAt)
+    {
+        var reference = $"{PushedReference.TagOf(name)}@{name.Digest}";
+        return new ImageStreamRequest
+        {
+            Operation = ImageOperation.Import, Image = reference, TaggedAt = taggedAt,
+            Signature = TagSignature.Sign(state.Cluster, reference, taggedAt),
+        };
+    }
+
+    /// <summary>Every task has a kept revision, so these include the images of all tasks.</summary>
+    public static ImmutableArray<string> Needed(StateSnapshot state) =>
+        [.. new InUse(state).Images().Select(use => use.Image)];
+
+    /// <summary>
+    /// The latest pushes of the tags that services run in some pushed version. Removing one would make the next
+    /// deployment resolve its tag in a registry, where the name may belong to somebody else.
+    /// </summary>
+    public static ImmutableArray<string> AwaitingDeployment(StateSnapshot state)
+    {
+        var tags = state.Services.Values.SelectMany(service => service.Spec.Template.AllImages())
+            .Select(image => PushedReference.TryParse(image, out var name) ? PushedReference.TagOf(name) : null)
+            .OfType<string>().ToHashSet(StringComparer.Ordinal);
+        return tags.Count == 0 ? [] :
+        [
+            .. Copies(state).GroupBy(copy => copy.Tag).Where(copies => tags.Contains(copies.Key))
+                .Select(copies => Latest(state, copies)?.Image.Reference).OfType<string>(),
+        ];
+    }
+
+    /// <summary>The pushed images that tasks wait for.</summary>
+    public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
+        state.Revisions.Values.Where(UsesPushedImage).Select(revision => revision.ServiceId).Distinct()
+            .SelectMany(service => state.TasksOf(service).Values)
+            .Where(task => task.Status.State is >= TaskState.Assigned and <= TaskState.Preparing
+                && task.Desired <= TaskState.Complete && task.NodeId is not null)
+            .SelectMany(
+                task => state.SpecOf(task).Template.AllImages(),
+                (task, image) => (Node: task.NodeId!.Value, Image: image))
+            .Distinct()
+            .Where(need => PushedReference.IsPushed(need.Image) && state.Node(need.Node) is { IsReady: true } node
+                && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
+
+    public static bool UsesPushedImage(ServiceRevision revision) =>
+        revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image));
+
+    public static bool NeedsCollection(Node node)
+    {
+        var labels = node.Description.EngineLabels;
+        return node.IsReady && SkipReason(node) is null && (labels.ContainsKey(LabelNames.DiskPressure)
+            || (labels.Count > PushedImage.CollectAbove && CopiesOn(node).Count() > PushedImage.CollectAbove));
+    }
+
+    /// <returns>null if the node can serve image requests</returns>
+    public static string? SkipReason(Node node) => node switch
+    {
+        { IsDown: true } => "the node is down",
+        { Description.Runtime.Length: 0 } => "the node has not connected yet",
+        { Description.RunsImages: false } => "the node runs tasks as processes",
+        _ when !node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel) =>
+            "the node runs an older version of swarmnet",
+        { Description.RuntimeError.Length: > 0 } => "the node's engine is unavailable",
+        _ => null,
+    };
+
+    /// <returns>null if the node can receive an image of that platform</returns>
+    public static string? SkipReason(Node node, ImagePlatform image)
+    {
+        var (wanted, actual) = (new Platform { Os = image.Os, Architecture = image.Condition ?? "" },
+            node.Description.Platform);
+        if (SkipReason(node) is { } reason)
+            return reason;
+        if (!Platforms.MatchAny([wanted], actual))
+            return $"the image is for {image.Os}/{image.Architecture}, but the node is "
+                + $"{actual.Os}/{Platforms.Normalize(actual.Architecture)}";
+        return node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var full)
+            ? $"the node's disk is full: {full}"
+            : null;
+    }
+}

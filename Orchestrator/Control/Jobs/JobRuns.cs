@@ -1,0 +1,199 @@
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Jobs;
+
+/// <summary>The runs of a job: when they begin, how they end, and how long they are kept. Pure.</summary>
+internal static class JobRuns
+{
+    /// <summary>A run that is due for longer was missed: no manager led at its moment.</summary>
+    private static readonly TimeSpan OnTime = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan ExpiryRetry = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// Ended runs that are kept where people want to keep every task; and runs that go on side by side.
+    /// </summary>
+    private const int Most = 100;
+
+    /// <summary>Of a new job: it runs at once, or when its schedule says so.</summary>
+    public static JobStatus? First(Service service)
+    {
+        if (!service.Spec.Mode.IsJob)
+            return null;
+        var (job, now) = (new JobStatus(), service.Meta.CreatedAt);
+        return ServiceOptions.Schedule.Of(service.Spec).Length > 0
+            ? job with { ScheduledUpTo = now }
+            : With(job, service.TemplateRevision, now, dueAt: null);
+    }
+
+    /// <summary>
+    /// A job runs again when its tasks are to do something else, or when somebody asks for it; one with a schedule only
+    /// then. What goes on takes up all other changes.
+    /// </summary>
+    /// <param name="old">the service before the change</param>
+    /// <param name="template">what its tasks are to run now</param>
+    public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong template, DateTimeOffset now)
+    {
+        if (!spec.Mode.IsJob)
+            return null;
+        var job = old.Job ?? new JobStatus();
+        var isScheduled = ServiceOptions.Schedule.Of(spec).Length > 0;
+        var startsAnew = ServiceOptions.Schedule.Of(spec) != ServiceOptions.Schedule.Of(old.Spec)
+            || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
+            || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
+        job = job with
+        {
+            ScheduledUpTo = !isScheduled ? null : startsAnew ? now : job.ScheduledUpTo ?? now,
+            Runs = [.. job.Runs.Select(run => run.IsOpen && DoTheSame(old.Spec, spec)
+                ? run with { Template = template } : run)],
+        };
+        if (!IsAskedFor(old, spec) && (isScheduled || DoTheSame(old.Spec, spec)))
+            return job;
+        var runsBeside = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
+        return With(runsBeside ? job : Stopped(job, now), template, now, dueAt: null);
+    }
+
+    /// <summary>
+    /// What its tasks are asked is no reason to do the work again, nor is another version of a secret or config.
+    /// </summary>
+    private static bool DoTheSame(ServiceSpec one, ServiceSpec other) =>
+        TemplateIdentity.RunAlike(Comparable(one), Comparable(other));
+
+    private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.Without(
+        spec with { Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(ProbeOptions.IsProbeLabel)) });
+
+    /// <returns>the run that keeps the job from being run again now, though that is asked for; null when none does
+    /// </returns>
+    public static JobRun? InTheWay(Service old, ServiceSpec spec) =>
+        IsAskedFor(old, spec) && ServiceOptions.Schedule.Of(spec).Length > 0
+        && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Forbid
+            ? old.Job?.Runs.FirstOrDefault(run => run.IsOpen)
+            : null;
+
+    private static bool IsAskedFor(Service old, ServiceSpec spec) =>
+        spec.Template.ForceUpdate != old.Spec.Template.ForceUpdate;
+
+    /// <returns>what becomes of the service; nothing while its runs go on as they are</returns>
+    public static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
+    {
+        var (spec, job) = (service.Spec, service.Job ?? new JobStatus());
+        var next = job with
+        {
+            Runs = [.. job.Runs.Select(run => run.IsOpen ? Judged(plan, service, run) : run)],
+        };
+        if (JobSchedule.TryParse(spec, out var schedule, out _))
+            next = Due(plan, service, schedule, next);
+        else if (ServiceOptions.Schedule.Of(spec).Length == 0 && ServiceOptions.TimeToLive.Of(spec) is { } time
+            && !next.Runs.Any(run => run.IsOpen)
+            && next.Newest is { EndedAt: { } end } && !IsAhead(plan, end + time) && !IsAwaited(plan, service))
+            return [Change.Delete(service)];
+        next = next with { Runs = Kept(plan, spec, next.Runs, history < 0 ? Most : Math.Max(1, history)) };
+        return next.Runs.SequenceEqual(job.Runs) && next.ScheduledUpTo == job.ScheduledUpTo
+            ? []
+            : [Change.Update(service with { Meta = service.Meta.Touched(plan.Now), Job = next })];
+    }
+
+    /// <summary>Removing a failed job would release the updates that it holds back.</summary>
+    private static bool IsAwaited(TaskPlan plan, Service job)
+    {
+        if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !plan.State.Services.Values
+            .SelectMany(other => UpdateGate.Awaited(plan.State, other)).Any(awaited => awaited.Id == job.Id))
+            return false;
+        plan.WakeAt(plan.Now + ExpiryRetry);
+        return true;
+    }
+
+    private static JobStatus With(JobStatus job, ulong template, DateTimeOffset now, DateTimeOffset? dueAt)
+    {
+        var run = new JobRun { Number = job.LastRun + 1, Template = template, StartedAt = now, DueAt = dueAt };
+        return job with { Runs = job.Runs.Add(run), LastRun = run.Number };
+    }
+
+    private static JobStatus Stopped(JobStatus job, DateTimeOffset now) => job with
+    {
+        Runs = [.. job.Runs.Select(run => !run.IsOpen ? run : run with
+        {
+            EndedAt = now, Outcome = JobOutcome.Stopped, Message = $"replaced by run {job.LastRun + 1}",
+        })],
+    };
+
+    /// <summary>Begins what the schedule asks for.</summary>
+    private static JobStatus Due(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
+    {
+        if (schedule.NextAfter(plan.Now) is { } next)
+            plan.WakeAt(next);
+        if (job.ScheduledUpTo is not { } from)
+            return job with { ScheduledUpTo = plan.Now };
+        if (schedule.LastBetween(from, plan.Now) is not { } due)
+            return job;
+        job = job with { ScheduledUpTo = due };
+        var overlap = ServiceOptions.ScheduleOverlap.Of(service.Spec);
+        var isBlocked = overlap == JobOverlap.Forbid
+            ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
+            : job.Runs.Count(run => run.IsOpen) >= Most;
+        if (isBlocked || ServiceOptions.ScheduleSuspended.Of(service.Spec)
+            || (plan.Now - due > OnTime && !ServiceOptions.RunMissed.Of(service.Spec)))
+            return job;
+        if (overlap != JobOverlap.Allow)
+            job = Stopped(job, plan.Now);
+        return With(job, service.TemplateRevision, plan.Now, due);
+    }
+
+    /// <summary>The run as its tasks show it.</summary>
+    private static JobRun Judged(TaskPlan plan, Service service, JobRun run)
+    {
+        var tasks = plan.Wanted.Where(task => task.Run == run.Number).ToArray();
+        var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
+        var failures = failed.Length + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
+        if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
+            return Ended(
+                JobOutcome.Failed, $"{failures} tasks failed, exceeding the backoff limit of {limit}{Last(failed)}");
+        var done = plan.Done.Count(slot => slot.Run == run.Number);
+        var lost = failed.Count(task => Restarts.IsLast(plan.State, task));
+        var isThrough = service.Spec.Mode.Kind == ModeKind.GlobalJob
+            ? Coverage.IsThrough(plan, service.Id, run)
+            : (ulong)(done + lost) >= service.Spec.Mode.TotalCompletions;
+        if (!isThrough)
+        {
+            var last = service.Job!.LastRun;
+            if (run.Number == last || !StalledRuns.Is(plan, run))
+                return run;
+            return failures == 0
+                ? Ended(JobOutcome.Stopped, $"replaced by run {last}")
+                : Ended(JobOutcome.Failed, $"not retried, since run {last} has started");
+        }
+        return lost == 0
+            ? Ended(JobOutcome.Complete, "")
+            : Ended(JobOutcome.Failed, $"{lost} of {done + lost} tasks failed permanently{Last(failed)}");
+
+        JobRun Ended(JobOutcome outcome, string message) =>
+            run with { EndedAt = plan.Now, Outcome = outcome, Message = message };
+    }
+
+    private static string Last(ServiceTask[] failed) =>
+        failed.MaxBy(task => task.Meta.UpdatedAt) is { Status.Error: { Length: > 0 } why }
+            ? $"; last error: {why}"
+            : "";
+
+    /// <summary>What goes on, and the last ones that ended.</summary>
+    private static ImmutableArray<JobRun> Kept(
+        TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
+    {
+        var ended = runs.Count(run => !run.IsOpen);
+        // Without a schedule, the last run is removed only together with its job.
+        return [.. runs.Where(run => run.IsOpen || (ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1])
+            || (ended-- <= history
+                && !(ServiceOptions.TimeToLive.Of(spec) is { } time && !IsAhead(plan, run.EndedAt!.Value + time))))];
+    }
+
+    private static bool IsAhead(TaskPlan plan, DateTimeOffset moment)
+    {
+        if (moment <= plan.Now)
+            return false;
+        plan.WakeAt(moment);
+        return true;
+    }
+}

@@ -1,0 +1,125 @@
+using System.Diagnostics.CodeAnalysis;
+using Cronos;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Jobs;
+
+/// <summary>The moments at which a job is due.</summary>
+public sealed class JobSchedule
+{
+    private const int FieldsWithSeconds = 6;
+
+    /// <summary>
+    /// The first stretch of time in which the last moment is looked for; each next one is twice as long.
+    /// </summary>
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMinutes(1);
+
+    private static readonly Index DayField = ^3;
+    private static readonly Index WeekdayField = ^1;
+
+    /// <summary>The job is due when any of them matches.</summary>
+    private readonly CronExpression[] _expressions;
+    private readonly TimeZoneInfo _zone;
+
+    private JobSchedule(CronExpression[] expressions, TimeZoneInfo zone) =>
+        (_expressions, _zone) = (expressions, zone);
+
+    /// <summary>Gives a new or changed schedule the meaning of crontab; an unchanged one keeps its meaning.</summary>
+    /// <param name="stored">null for a new service</param>
+    public static ServiceSpec WithMeaning(ServiceSpec spec, ServiceSpec? stored)
+    {
+        var fields = Fields(spec);
+        return spec with
+        {
+            MatchesEitherDay = stored is not null && fields.SequenceEqual(Fields(stored))
+                ? stored.MatchesEitherDay
+                : RestrictsBothDays(fields),
+        };
+    }
+
+    /// <param name="problem">says what is wrong, and what to write instead; empty for a job without a schedule</param>
+    public static bool TryParse(ServiceSpec spec, [NotNullWhen(true)] out JobSchedule? schedule, out string problem)
+    {
+        var (cron, zoneName) = (ServiceOptions.Schedule.Of(spec), ServiceOptions.ScheduleTimeZone.Of(spec));
+        if (TryParse(cron, zoneName, spec.MatchesEitherDay, out schedule, out problem))
+            return true;
+        if (problem.Length > 0)
+            problem = $"label {(ZoneOf(zoneName) is null ? ServiceOptions.ScheduleTimeZone.Label
+                : ServiceOptions.Schedule.Label)}: {problem}";
+        return false;
+    }
+
+    /// <summary>With the meaning of crontab.</summary>
+    /// <param name="zoneName">empty for UTC</param>
+    /// <param name="problem">empty for an empty expression</param>
+    public static bool TryParse(
+        string cron, string zoneName, [NotNullWhen(true)] out JobSchedule? schedule, out string problem) =>
+        TryParse(cron, zoneName, matchesEitherDay: true, out schedule, out problem);
+
+    private static TimeZoneInfo? ZoneOf(string name) => name.Length == 0 ? TimeZoneInfo.Utc
+        : TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone
+        : null;
+
+    private static bool TryParse(
+        string cron, string zoneName, bool matchesEitherDay, [NotNullWhen(true)] out JobSchedule? schedule,
+        out string problem)
+    {
+        (schedule, problem) = (null, "");
+        if (cron.Length == 0)
+            return false;
+        if (ZoneOf(zoneName) is not { } zone)
+        {
+            problem = $"time zone '{zoneName}' is unknown to this manager; expected a name such as Europe/Berlin";
+            return false;
+        }
+        var fields = Fields(cron);
+        var format = fields.Length == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
+        if (!CronExpression.TryParse(cron, format, out var expression))
+        {
+            problem = $"'{cron}' is not a valid schedule; expected minute, hour, day, month and weekday, as in "
+                + "'*/5 * * * *' or '30 2 * * MON', or a macro such as @daily";
+            return false;
+        }
+        // Cronos requires both day fields to match, so each gets an expression of its own.
+        var isSplit = matchesEitherDay && RestrictsBothDays(fields);
+        schedule = new JobSchedule(isSplit ? [Without(DayField), Without(WeekdayField)] : [expression], zone);
+        return true;
+
+        CronExpression Without(Index unrestricted)
+        {
+            string[] copy = [.. fields];
+            copy[unrestricted] = "*";
+            return CronExpression.Parse(string.Join(' ', copy), format);
+        }
+    }
+
+    private static string[] Fields(ServiceSpec spec) => Fields(ServiceOptions.Schedule.Of(spec));
+
+    private static string[] Fields(string cron) => cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+
+    /// <summary>As in cron, a field that starts with a star is unrestricted, even <c>*/2</c>.</summary>
+    private static bool RestrictsBothDays(string[] fields) => fields.Length >= FieldsWithSeconds - 1
+        && fields[DayField][0] is not ('*' or '?') && fields[WeekdayField][0] is not ('*' or '?');
+
+    /// <returns>null when none is to come, as for the 30th of February</returns>
+    public DateTimeOffset? NextAfter(DateTimeOffset moment) =>
+        _expressions.Min(expression => expression.GetNextOccurrence(moment, _zone));
+
+    /// <returns>the last moment after <paramref name="from"/> and up to <paramref name="to"/>; null when there is none
+    /// </returns>
+    public DateTimeOffset? LastBetween(DateTimeOffset from, DateTimeOffset to)
+    {
+        if (!(NextAfter(from) <= to))
+            return null;
+        // A schedule may be due each second, and a cluster may have been away for a year.
+        for (var look = FirstLook; ; look *= 2)
+        {
+            var start = to - from <= look ? from : to - look;
+            if (!(NextAfter(start) is { } last && last <= to))
+                continue;
+            while (NextAfter(last) is { } later && later <= to)
+                last = later;
+            return last;
+        }
+    }
+}

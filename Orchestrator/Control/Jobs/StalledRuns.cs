@@ -1,0 +1,35 @@
+using Orchestrator.Control.Services;
+
+namespace Orchestrator.Control.Jobs;
+
+/// <summary>
+/// Runs of a scheduled job that give way to a newer one. Otherwise they would pile up during an outage, and all do
+/// their work when it ends. Pure.
+/// </summary>
+internal static class StalledRuns
+{
+    /// <summary>
+    /// A task waits, and the others wait too or are retries. Tasks that fail in turn may never all wait at once.
+    /// </summary>
+    public static bool Is(TaskPlan plan, JobRun run) => Unfinished(plan, run) is var tasks
+        && tasks.Exists(task => Waits(plan, task))
+        && tasks.TrueForAll(task => task.Restart is { Failed: > 0 } || Waits(plan, task));
+
+    /// <summary>All of its unfinished tasks wait, so a new run overlaps with nothing.</summary>
+    public static bool IsIdle(TaskPlan plan, JobRun run) =>
+        Unfinished(plan, run) is { Count: > 0 } tasks && tasks.TrueForAll(task => Waits(plan, task));
+
+    private static List<ServiceTask> Unfinished(TaskPlan plan, JobRun run) =>
+        [.. plan.Wanted.Where(task => task.Run == run.Number && !Restarts.IsLast(plan.State, task))];
+
+    /// <summary>For a retry, a dependency or a node.</summary>
+    private static bool Waits(TaskPlan plan, ServiceTask task) => task switch
+    {
+        { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true,
+        { Desired: TaskState.Ready } when task.Restart is { Failed: > 0 } || plan.WaitsFor is not null => true,
+        // A batch that is partly done may only wait for the resources that the newer run holds.
+        { NodeId: null, Status.Error.Length: > 0 } =>
+            task.OnlyNode is not null || !plan.Done.Any(slot => slot.Run == task.Run),
+        _ => false,
+    };
+}

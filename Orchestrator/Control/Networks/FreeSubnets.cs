@@ -1,0 +1,71 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Networks;
+
+/// <summary>Chooses IPv4 subnets that no network has, and if possible no node has a route to. Pure.</summary>
+internal sealed class FreeSubnets
+{
+    /// <summary>Used instead of the default pool when the hosts route all that is left of it.</summary>
+    private static readonly ImmutableArray<AddressBlock> SparePools =
+        [AddressBlock.Parse("172.16.0.0/12"), AddressBlock.Parse("192.168.0.0/16")];
+
+    private readonly ClusterSpec _spec;
+    private readonly ImmutableArray<AddressBlock> _pools;
+    private readonly AddressBlock[] _routes;
+    private readonly List<AddressBlock> _taken;
+
+    public FreeSubnets(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes)
+    {
+        _spec = spec;
+        _pools = [.. PoolsOf(spec).Select(AddressBlock.Parse)];
+        _routes = [.. nodes.SelectMany(RoutesOf).Distinct()];
+        _taken = [.. state.Networks.Values.SelectMany(Subnets.Of)];
+    }
+
+    public static ImmutableArray<string> PoolsOf(ClusterSpec spec) =>
+        spec.AddressPools.IsEmpty ? Defaults.AddressPools : spec.AddressPools;
+
+    /// <summary>The node's IPv4 routes and addresses. Nodes of older releases report no routes.</summary>
+    public static IEnumerable<AddressBlock> RoutesOf(Node node)
+    {
+        var networking = node.Description.Networking;
+        string[] texts = [.. networking?.Routes ?? [], $"{node.Status.Address}/32", $"{networking?.DataAddress}/32"];
+        foreach (var text in texts)
+            if (AddressBlock.TryParse(text, out var route, out _) && !route.IsIpv6)
+                yield return route;
+    }
+
+    /// <summary>
+    /// Takes the first free subnet. If every one overlaps a route, the widest routes are disregarded first: they are
+    /// the least likely to have a host at any given address.
+    /// </summary>
+    /// <param name="prefix">the preferred size; the result may be as small as the cluster's subnet size</param>
+    /// <returns>null when the pools are exhausted</returns>
+    public AddressBlock? Take(int prefix)
+    {
+        if (Find(_pools, prefix, []) is not { } any)
+            return null;
+        var pools = _spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
+        var subnet = _routes.Select(route => route.Prefix).Distinct().Order()
+            .Select(widest => Find(pools, prefix, _routes.Where(route => route.Prefix >= widest)))
+            .FirstOrDefault(found => found is not null) ?? any;
+        _taken.Add(subnet);
+        return subnet;
+    }
+
+    private AddressBlock? Find(ImmutableArray<AddressBlock> pools, int prefix, IEnumerable<AddressBlock> routes)
+    {
+        var avoided = _taken.Concat(routes).OrderBy(block => block.First).ToArray();
+        for (var size = Math.Min(prefix, _spec.SubnetSize); size <= _spec.SubnetSize; size++)
+            foreach (var pool in pools)
+            {
+                var next = AddressBlock.Of(pool.First, size, isIpv6: false);
+                foreach (var other in avoided)
+                    if (other.Overlaps(next))
+                        next = AddressBlock.Of(UInt128.Max(other.Last, next.Last) + 1, size, isIpv6: false);
+                if (pool.Contains(next))
+                    return next;
+            }
+        return null;
+    }
+}

@@ -1,0 +1,54 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Networks;
+
+/// <summary>Adds subnets to networks that run short of addresses. Existing addresses never change. Pure.</summary>
+public static class NetworkGrowth
+{
+    /// <summary>Below 100, so that nodes usually know a subnet before its first address is used.</summary>
+    private const int ThresholdPercent = 75;
+
+    /// <summary>Doubles those of the networks that are short of addresses and can grow.</summary>
+    public static ImmutableArray<Change> Of(StateSnapshot state, IEnumerable<SwarmNetwork> networks)
+    {
+        var crowded = networks.Where(network => IsAutomatic(network) && IsCrowded(state, network)).ToArray();
+        if (crowded.Length == 0 || !IsSupported(state) || state.Cluster is not { } cluster)
+            return [];
+        var free = new FreeSubnets(state, cluster.Spec, state.Nodes.Values);
+        ImmutableArray<Change> changes =
+        [
+            .. from network in crowded
+               let subnet = free.Take(31 - (int)UInt128.Log2(AddressSpace.Of(network).Count))
+               where subnet is not null
+               select Change.Update(network with { ExtraSubnets = network.ExtraSubnets.Add($"{subnet}") }),
+        ];
+
+        // Every transaction that takes a subnet writes the cluster's row, so two cannot take the same one.
+        return changes.IsEmpty ? [] : changes.Add(Change.Update(cluster));
+    }
+
+    /// <summary>For the user of a network that has no address left.</summary>
+    public static string RemedyFor(StateSnapshot state, SwarmNetwork network) =>
+        !IsAutomatic(network) ? "use a network with a larger --subnet, or one without --subnet, which grows"
+        : !IsSupported(state) ? "upgrade swarmnet on every node, so that the network can grow"
+        : "remove unused networks (swarmnet network prune): the network grows while the address pools have space";
+
+    /// <summary>The number of IPv4 addresses that services, tasks and containers have on the network.</summary>
+    public static int UsedOn(StateSnapshot state, SwarmNetwork network)
+    {
+        var prefix = Claim.OnNetwork(network.Id);
+        return state.Claims.StartingWith(prefix).Count(claim => claim.Key.AsSpan(prefix.Length).Contains('.'));
+    }
+
+    /// <summary>The node carries networks, but would send traffic for an extra subnet out of the cluster.</summary>
+    public static bool IsTooOld(Node node) => node.Description is { Networking.SupportsExtraSubnets: false };
+
+    private static bool IsAutomatic(SwarmNetwork network) =>
+        network.Subnet.Length > 0 && network.Spec.Pools.All(pool => pool.Subnet != network.Subnet);
+
+    private static bool IsSupported(StateSnapshot state) =>
+        state.Level >= Formats.Volumes && !state.Nodes.Values.Any(node => !node.IsDown && IsTooOld(node));
+
+    private static bool IsCrowded(StateSnapshot state, SwarmNetwork network) =>
+        UsedOn(state, network) * 100L >= (long)AddressSpace.Of(network).Count * ThresholdPercent;
+}

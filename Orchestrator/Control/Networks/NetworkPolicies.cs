@@ -1,0 +1,80 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Networks;
+
+/// <summary>Derives a service's <see cref="NetworkPolicy"/> from its options. Pure.</summary>
+internal static class NetworkPolicies
+{
+    /// <returns>null if the service has neither an allow-list nor a bandwidth limit</returns>
+    public static NetworkPolicy? Of(StateSnapshot state, Service service)
+    {
+        var policy = NetworkPolicyOptions.Read(service.Spec.Labels);
+        if (policy is not { RestrictsCallers: true })
+            return policy;
+        var names = NetworkPolicyOptions.AllowFrom.Of(service.Spec);
+        var listed =
+            from name in names
+            from caller in Resolve(state, service.Spec, name)
+            select new AllowedCaller { Service = NetworkOwner(state, caller), Port = name.Port };
+
+        // Replicas may always call each other: clustered databases depend on it.
+        return policy with
+        {
+            AllowFrom = [.. listed.Prepend(new AllowedCaller { Service = service.Id }).Distinct()],
+            OpenPorts = [.. names.Where(name => name.IsAnyone).Select(name => name.Port).Distinct()],
+        };
+    }
+
+    /// <summary>
+    /// The services that an item of an allow-list names. Removed services count while their tasks stop, so that those
+    /// can finish their work.
+    /// </summary>
+    public static ImmutableArray<ServiceRevision> Resolve(StateSnapshot state, ServiceSpec callee, CallerName name)
+    {
+        if (name.IsNone || name.IsAnyone)
+            return [];
+        var space = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
+        return name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)
+            && Named(state.Unscoped, space, $"{stack}_{name.Service}") is { IsEmpty: false } inStack
+            ? inStack
+            : Named(state.Unscoped, space, name.Service);
+    }
+
+    /// <summary>The services whose policy may differ between two states although they did not change.</summary>
+    public static IEnumerable<string> AffectedCallees(StateSnapshot before, StateSnapshot after) =>
+        before.ByService.Count != after.ByService.Count
+        || MapDifference.Between(before.Services, after.Services).Any(change => change.Before is not { } old
+            || change.After is not { } next || old.Spec.Name != next.Spec.Name
+            || ServiceOptions.NetworkFrom.TextIn(old.Spec) != ServiceOptions.NetworkFrom.TextIn(next.Spec))
+            ? after.Services.Values.Where(service => NetworkPolicyOptions.AllowFrom.IsSet(service.Spec))
+                .Select(service => service.Key)
+            : [];
+
+    /// <returns>the newest revision of each such service</returns>
+    private static ImmutableArray<ServiceRevision> Named(StateSnapshot state, string space, string name)
+    {
+        var removed = state.ByService.Count > state.Services.Count
+            ? state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
+                .Select(id => state.RevisionsOf(new ServiceId(id)).LastOrDefault()).OfType<ServiceRevision>()
+                .Where(last => last.Spec.Namespace == space
+                    && last.Spec.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            : [];
+        return state.In(space).ServiceNamed(name) is { } service
+            ? [new() { ServiceId = service.Id, Number = service.Revision, Spec = service.Spec }, .. removed]
+            : [.. removed];
+    }
+
+    /// <summary>A sidecar's packets have the addresses of the task whose network it shares.</summary>
+    private static ServiceId NetworkOwner(StateSnapshot state, ServiceRevision caller)
+    {
+        var (id, spec) = (caller.ServiceId, caller.Spec);
+        HashSet<ServiceId> seen = [];
+        while (seen.Add(id) && ServiceOptions.NetworkFrom.Of(spec) is [var shared]
+            && state.In(spec.Namespace).ServiceMeant(shared.Service) is { } owner)
+            (id, spec) = (owner.Id, owner.Spec);
+        return id;
+    }
+}

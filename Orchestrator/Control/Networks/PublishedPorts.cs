@@ -1,0 +1,144 @@
+using System.Diagnostics.CodeAnalysis;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Networks;
+
+/// <summary>
+/// The ports that a service has on every node. One of them excludes the same port of all other services; ports of
+/// single hosts may be asked for by several, and the scheduler keeps them apart. Pure.
+/// </summary>
+internal static class PublishedPorts
+{
+    /// <summary>From where numbers are chosen, as Docker does.</summary>
+    private const uint FirstChosen = 30_000;
+
+    private const uint LastChosen = 32_767;
+
+    /// <param name="ports">with the number of each, in the order of the spec</param>
+    /// <param name="problem">for the user</param>
+    public static bool TryChoose(
+        StateSnapshot state, Service wanted, out ImmutableArray<PortConfig> ports,
+        [NotNullWhen(false)] out string? problem)
+    {
+        (ports, problem) = ([], null);
+        if (wanted.Spec.Endpoint is not { Ports.IsEmpty: false } endpoint)
+            return true;
+        var publishes = endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress);
+        var onHosts = publishes ? HostPortsOf(state, wanted.Id) : [];
+        foreach (var port in endpoint.Ports)
+            if ((problem = ConflictOf(state, wanted, port, onHosts)?.Message) is not null)
+                return false;
+        var taken = new HashSet<PortKey>(onHosts.Keys);
+        taken.UnionWith(endpoint.Ports.Select(PortKey.Of));
+        var kept = (state.Service(wanted.Id)?.IngressPorts ?? []).ToList();
+        foreach (var port in endpoint.Ports.Where(port => port.Mode == PublishMode.Ingress))
+        {
+            var number = port.Published;
+            if (number == 0 && (number = NumberFor(state, wanted.Id, port, kept, taken)) == 0)
+            {
+                problem = $"all ports from {FirstChosen} to {LastChosen} are in use: specify the published port";
+                return false;
+            }
+            ports = ports.Add(port with { Published = number });
+        }
+        return true;
+    }
+
+    /// <summary>The first port of the service that is already taken.</summary>
+    public static PortConflict? FindConflict(StateSnapshot state, Service wanted)
+    {
+        state = state.Unscoped;
+        var onHosts = HostPortsOf(state, wanted.Id);
+        return wanted.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, wanted, port, onHosts))
+            .FirstOrDefault(conflict => conflict is not null);
+    }
+
+    /// <summary>What the service had for the same port before, else a free one; 0 when there is none.</summary>
+    private static uint NumberFor(
+        StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> kept, HashSet<PortKey> taken)
+    {
+        var former = kept.FindIndex(had => had.Protocol == port.Protocol && had.Target == port.Target
+            && !taken.Contains(PortKey.Of(had)));
+        if (former >= 0)
+        {
+            var number = kept[former].Published;
+            taken.Add(PortKey.Of(kept[former]));
+            kept.RemoveAt(former);
+            return number;
+        }
+        const uint Count = LastChosen - FirstChosen + 1;
+        // Services that are made at the same moment seldom choose the same one.
+        var start = StableHash.Of(service.Value) % Count;
+        for (var tries = 0u; tries < Count; tries++)
+        {
+            var chosen = port with { Published = FirstChosen + (uint)((start + tries) % Count) };
+            if (OwnerOf(state, chosen) is null && OwnUse(state, chosen) is null && taken.Add(PortKey.Of(chosen)))
+                return chosen.Published;
+        }
+        return 0;
+    }
+
+    private static PortConflict? ConflictOf(
+        StateSnapshot state, Service wanted, PortConfig port, Dictionary<PortKey, Service> onHosts)
+    {
+        if (port is not { Published: not 0, PublishedEnd: 0 })
+            return null;
+        if (OwnerOf(state, port) is { } owner && owner.Id != wanted.Id)
+            return InUse(wanted, port, owner, "an ingress port");
+        if (port.Mode != PublishMode.Ingress)
+            return null;
+        if (onHosts.TryGetValue(PortKey.Of(port), out var other))
+            return InUse(wanted, port, other, "a host-published port");
+        return OwnUse(state, port) is { } use
+            ? new(port, $"port '{port.Published}' is already in use {use}",
+                IsDataPort: port.Protocol == PortProtocol.Udp)
+            : null;
+    }
+
+    private static PortConflict InUse(Service wanted, PortConfig port, Service by, string how) =>
+        by.Namespace != wanted.Namespace
+            ? new(port, $"port '{port.Published}' is already in use by a service of another namespace as {how}")
+            : new(port, $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {how}",
+                by.Spec.Name);
+
+    private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>
+        state.Claims.TryGetValue(Claim.Port(port), out var owner) ? state.Service(new ServiceId(owner)) : null;
+
+    /// <summary>Taken from the nodes, these would cut them off from each other.</summary>
+    private static string? OwnUse(StateSnapshot state, PortConfig port) => port.Protocol switch
+    {
+        PortProtocol.Udp when port.Published == state.Cluster?.Spec.DataPort => "for traffic between nodes",
+        PortProtocol.Tcp when state.Nodes.Values.Any(node =>
+            node.ManagerAddress.EndsWith($":{port.Published}", StringComparison.Ordinal)) => "by the managers",
+        _ => null,
+    };
+
+    /// <summary>Ports of single hosts: asked for, or chosen there for a task.</summary>
+    private static Dictionary<PortKey, Service> HostPortsOf(StateSnapshot state, ServiceId except)
+    {
+        var all = new Dictionary<PortKey, Service>();
+        foreach (var service in state.Services.Values)
+        {
+            if (service.Id == except || service.Spec.Endpoint is not { Ports.IsEmpty: false } endpoint)
+                continue;
+            foreach (var port in HostPort.Of(service.Spec))
+                all.TryAdd(new PortKey(port.Protocol, port.Number), service);
+            var mayChoose = endpoint.Ports.Any(port =>
+                port.Mode == PublishMode.Host && (port.Published == 0 || port.PublishedEnd != 0));
+            if (!mayChoose)
+                continue;
+            foreach (var task in state.TasksOf(service.Id).Values.Where(TaskTable.HoldsNode))
+                foreach (var port in task.Grant?.Ports ?? [])
+                    all.TryAdd(PortKey.Of(port), service);
+        }
+        return all;
+    }
+
+    private readonly record struct PortKey(PortProtocol Protocol, uint Number)
+    {
+        public static PortKey Of(PortConfig port) => new(port.Protocol, port.Published);
+    }
+}
+
+/// <param name="Owner">the name of the service that has the port; null unless it is in the same namespace</param>
+internal sealed record PortConflict(PortConfig Port, string Message, string? Owner = null, bool IsDataPort = false);

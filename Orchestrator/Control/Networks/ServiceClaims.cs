@@ -1,0 +1,104 @@
+using System.Diagnostics.CodeAnalysis;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Networks;
+
+/// <summary>Gives a service what no other can have: virtual addresses and published ports. Pure.</summary>
+public static class ServiceClaims
+{
+    /// <param name="wanted">new, or the stored one with another spec; keeps what the stored one has</param>
+    /// <param name="problem">for the user: what is wrong, and what to do</param>
+    public static bool TryAllocate(
+        StateSnapshot state, Service wanted, [NotNullWhen(true)] out Service? service,
+        [NotNullWhen(false)] out string? problem)
+    {
+        service = null;
+        var own = state.In(wanted.Namespace);
+        problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec)
+            ?? RouteAdmission.Check(own, wanted)?.Message;
+        if (problem is not null || !PublishedPorts.TryChoose(state.Unscoped, wanted, out var ports, out problem)
+            || !TryFindAddresses(state, wanted, out var addresses, out problem))
+            return false;
+        if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, wanted.Id, addresses) is { } ingress)
+            addresses = addresses.Add(ingress);
+        service = wanted with { VirtualAddresses = addresses, IngressPorts = ports };
+        return true;
+    }
+
+    /// <summary>Like <see cref="TryAllocate"/>, but grows networks that are full.</summary>
+    /// <param name="growth">goes last in the transaction, whose other changes require the networks' versions</param>
+    public static bool TryAllocateGrowing(
+        StateSnapshot state, Service wanted, [NotNullWhen(true)] out Service? service,
+        out ImmutableArray<Change> growth, [NotNullWhen(false)] out string? problem)
+    {
+        growth = [];
+        if (TryAllocate(state, wanted, out service, out problem))
+            return true;
+        growth = NetworkGrowth.Of(state.Unscoped, state.NetworksOf(wanted.Spec));
+        return !growth.IsEmpty && StateStore.After(state, new Transaction { Changes = growth }, out _) is { } grown
+            && TryAllocate(grown, wanted, out service, out problem);
+    }
+
+    private static string? ProblemOfNetworks(StateSnapshot state, ServiceSpec spec)
+    {
+        var publishes = spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true;
+        foreach (var attachment in spec.Template.Networks)
+        {
+            if (attachment.Network is NodeNetworks.Host or NodeNetworks.None && publishes)
+                return $"a task on the network {attachment.Network} cannot publish ports through the routing "
+                    + "mesh: use another network, or do not publish ports";
+            if (NodeNetworks.Has(attachment.Network))
+                continue;
+            if (state.Network(new NetworkId(attachment.Network)) is not { } network)
+                return $"network {attachment.Network} not found";
+            if (network.Spec.Ingress)
+                return $"Service cannot be explicitly attached to the ingress network \"{network.Spec.Name}\"";
+        }
+        var joinsIngress = spec.Template.Networks.IsEmpty
+            && (spec.Namespace.Length > 0 || GatewayOptions.Domains.IsSet(spec))
+            && !Dependencies.Of(spec).Any(dependency => dependency.Network);
+        return (publishes || joinsIngress) && state.NetworksOf(spec).IsEmpty
+            ? "service needs ingress network, but no ingress network is present: "
+                + "swarmnet network create --driver overlay --ingress ingress"
+            : null;
+    }
+
+    /// <summary>
+    /// Docker's API shows an ingress address for every service that publishes ports. No traffic uses it when the
+    /// service has other networks, so a full ingress network is no error.
+    /// </summary>
+    private static NetworkAddress? IngressAddress(
+        StateSnapshot state, ServiceId service, ImmutableArray<NetworkAddress> others)
+    {
+        if (state.IngressNetwork is not { } ingress || others.Any(address => address.Network == ingress.Id))
+            return null;
+        return state.Service(service)?.VirtualAddresses.FirstOrDefault(address => address.Network == ingress.Id)
+            ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
+    }
+
+    private static bool TryFindAddresses(
+        StateSnapshot state, Service wanted, out ImmutableArray<NetworkAddress> addresses,
+        [NotNullWhen(false)] out string? problem)
+    {
+        (addresses, problem) = ([], null);
+        if (wanted.Spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
+            return true;
+        var kept = state.Service(wanted.Id)?.VirtualAddresses ?? [];
+        foreach (var network in state.NetworksOf(wanted.Spec))
+        {
+            var address = kept.FirstOrDefault(has => has.Network == network.Id);
+            if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address))
+            {
+                problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for a service: stop "
+                    + "workloads that do not need the network, use --endpoint-mode dnsrr, or "
+                    + NetworkGrowth.RemedyFor(state, network);
+                return false;
+            }
+            addresses = addresses.Add(address);
+        }
+        return true;
+    }
+}

@@ -1,0 +1,242 @@
+using System.Diagnostics.CodeAnalysis;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Networks;
+
+/// <summary>Gives a network its number and its addresses: those that were asked for, else free ones. Pure.</summary>
+public static class Subnets
+{
+    /// <summary>Bits of an address that are the network's own, at least: gateway, service and some tasks.</summary>
+    private const int FewestBits = 3;
+
+    private const int Ipv6Prefix = 64;
+
+    /// <summary>Addresses that mean something else everywhere, or on our nodes.</summary>
+    private static readonly (AddressBlock Block, string Use)[] Reserved =
+    [
+        (AddressBlock.Parse("0.0.0.0/8"), "unspecified addresses"),
+        (AddressBlock.Parse("127.0.0.0/8"), "loopback"),
+        (AddressBlock.Parse("169.254.0.0/16"), "routing between nodes"),
+        (AddressBlock.Parse("224.0.0.0/3"), "multicast and broadcast"),
+        (AddressBlock.Parse("::/8"), "loopback"),
+        (AddressBlock.Parse("fd77::/64"), "routing between nodes"),
+        (AddressBlock.Parse("fe80::/10"), "link-local addresses"),
+        (AddressBlock.Parse("ff00::/8"), "multicast"),
+    ];
+
+    /// <param name="wanted">
+    /// with the settings of its user; the cluster's row is to be written with its number in the same transaction
+    /// </param>
+    /// <param name="problem">for the user: what is wrong, and what to do</param>
+    public static bool TryAllocate(
+        StateSnapshot state, SwarmNetwork wanted, [NotNullWhen(true)] out SwarmNetwork? network,
+        [NotNullWhen(false)] out string? problem)
+    {
+        Invariant.Require(state.Cluster is not null, "networks belong to a cluster");
+        return TryAllocate(state.Unscoped, state.Cluster, state.Nodes.Values, wanted, out network, out problem);
+    }
+
+    /// <summary>The network's IPv4 subnets, oldest first; none if an engine assigns its addresses.</summary>
+    internal static IEnumerable<AddressBlock> Of(SwarmNetwork network) =>
+        network.Subnet.Length == 0 ? [] : network.ExtraSubnets.Prepend(network.Subnet).Select(AddressBlock.Parse);
+
+    /// <summary>What is wrong with the pools that subnets are to be taken from; null when nothing is.</summary>
+    /// <param name="size">prefix of each subnet</param>
+    public static string? ProblemOfPools(ImmutableArray<string> pools, int size)
+    {
+        if (size is < 1 or > 32 - FewestBits)
+            return $"invalid default address pool mask length {size}: expected 1 to {32 - FewestBits}";
+        var before = new List<AddressBlock>();
+        foreach (var text in pools)
+        {
+            if (ProblemOfBlock("default address pool", text, out var pool) is { } problem)
+                return problem;
+            if (pool.IsIpv6)
+                return $"invalid default address pool {text}: expected an IPv4 block";
+            if (pool.Prefix > size)
+                return $"invalid default address pool {text}: it is smaller than a single /{size} subnet";
+            if (before.Find(pool.Overlaps) is { Prefix: > 0 } other)
+                return $"invalid default address pool {text}: it overlaps {other}";
+            before.Add(pool);
+        }
+        return null;
+    }
+
+    internal static bool TryAllocate(
+        StateSnapshot state, Cluster cluster, IEnumerable<Node> nodes, SwarmNetwork wanted,
+        [NotNullWhen(true)] out SwarmNetwork? network, [NotNullWhen(false)] out string? problem)
+    {
+        network = null;
+        var numbered = wanted with { Number = cluster.LastNetwork + 1 };
+        if (wanted.Spec.Driver != NetworkSpec.Overlay)
+        {
+            (network, problem) = (numbered, null);
+            return true;
+        }
+        problem = ProblemOfPools(state, wanted, out var asked);
+        if (problem is not null)
+            return false;
+        if ((asked.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec, nodes)) is not { } pool)
+        {
+            problem = "could not find an available, non-overlapping IPv4 subnet: all of "
+                + $"{string.Join(", ", FreeSubnets.PoolsOf(cluster.Spec))} are in use, /{cluster.Spec.SubnetSize} "
+                + "each; remove unused networks (swarmnet network prune), or "
+                + "choose a subnet outside the pools with --subnet";
+            return false;
+        }
+        network = numbered with { Subnet = pool.Subnet.ToString(), Gateway = pool.Subnet.TextOf(pool.Gateway) };
+        var pool6 = asked.Find(pool => pool.Subnet.IsIpv6) ?? FreeSubnet6(state, cluster, numbered.Number);
+        if (pool6 is null)
+        {
+            network = null;
+            problem = "could not find an available, non-overlapping IPv6 subnet: choose one with --subnet";
+            return false;
+        }
+        network = network with { Subnet6 = pool6.Subnet.ToString(), Gateway6 = pool6.Subnet.TextOf(pool6.Gateway) };
+        return true;
+    }
+
+    private static string? ProblemOfPools(StateSnapshot state, SwarmNetwork wanted, out List<AskedSubnet> asked)
+    {
+        asked = [];
+        var spec = wanted.Spec;
+        foreach (var pool in spec.Pools)
+        {
+            if (pool is { Subnet: "", Range: "", Gateway: "", Reserved.IsEmpty: true })
+                continue;
+            if (pool.Subnet.Length == 0)
+                return $"invalid {WhatIsIn(pool)}: it requires a subnet that contains it (--subnet)";
+            var gateway = (UInt128)0;
+            if ((ProblemOfBlock("subnet", pool.Subnet, out var subnet) ?? ProblemOfRange(pool, subnet)
+                ?? ProblemOfGateway(pool, subnet, out gateway) ?? ProblemOfReserved(pool, subnet, gateway))
+                is { } problem)
+                return problem;
+            if (subnet.IsIpv6 && !spec.Ipv6)
+                return $"invalid subnet {pool.Subnet}: IPv6 is not enabled on the network (--ipv6)";
+            if (asked.Find(other => other.Subnet.IsIpv6 == subnet.IsIpv6) is { } other)
+                return $"invalid subnet {pool.Subnet}: a network can have only one {subnet.Family} subnet, and "
+                    + $"{other.Subnet} is already specified";
+            if (Overlapping(state, subnet, wanted.Namespace).FirstOrDefault() is { } overlap)
+                return $"invalid subnet {pool.Subnet}: it overlaps {overlap}";
+            asked.Add(new AskedSubnet(subnet, gateway));
+        }
+        return null;
+    }
+
+    private static string WhatIsIn(AddressPool pool) => pool switch
+    {
+        { Gateway.Length: > 0 } => $"gateway {pool.Gateway}",
+        { Range.Length: > 0 } => $"ip-range {pool.Range}",
+        _ => $"auxiliary address {pool.Reserved.First().Value}",
+    };
+
+    /// <param name="what">it is, for the message</param>
+    private static string? ProblemOfBlock(string what, string text, out AddressBlock block)
+    {
+        if (!AddressBlock.TryParse(text, out block, out var hasMore))
+            return $"invalid {what} {text}: invalid CIDR block notation, expected a block such as 10.1.0.0/24";
+        if (hasMore)
+            return $"invalid {what} {text}: it should be {block}";
+        var smallest = (block.IsIpv6 ? 128 : 32) - FewestBits;
+        if (block.Prefix > smallest)
+            return $"invalid {what} {text}: it is too small, expected /{smallest} or larger";
+        foreach (var (reserved, use) in Reserved)
+            if (reserved.Overlaps(block))
+                return $"invalid {what} {text}: it overlaps {reserved}, which is reserved for {use}";
+        return null;
+    }
+
+    private static string? ProblemOfRange(AddressPool pool, AddressBlock subnet)
+    {
+        if (pool.Range.Length == 0)
+            return null;
+        if (!AddressBlock.TryParse(pool.Range, out var range, out var hasMore))
+            return $"invalid ip-range {pool.Range}: invalid CIDR block notation, expected a block such as 10.1.0.0/25";
+        if (range.IsIpv6 != subnet.IsIpv6)
+            return $"invalid ip-range {pool.Range}: parent subnet is an {subnet.Family} block";
+        if (range.Prefix < subnet.Prefix)
+            return $"invalid ip-range {pool.Range}: CIDR block is bigger than its parent subnet {subnet}";
+        if (hasMore)
+            return $"invalid ip-range {pool.Range}: it should be {range}";
+        if (!subnet.Contains(range))
+            return $"invalid ip-range {pool.Range}: parent subnet {subnet} doesn't contain ip-range";
+        return null;
+    }
+
+    private static string? ProblemOfGateway(AddressPool pool, AddressBlock subnet, out UInt128 gateway)
+    {
+        gateway = subnet.First + 1;
+        if (pool.Gateway.Length > 0)
+        {
+            if (ProblemOfAddress(pool.Gateway, subnet, out gateway) is { } problem)
+                return $"invalid gateway {pool.Gateway}: {problem}";
+            if (gateway == subnet.First || gateway == subnet.Last)
+                return $"invalid gateway {pool.Gateway}: the first and last addresses of {subnet} are reserved";
+        }
+        return null;
+    }
+
+    private static string? ProblemOfReserved(AddressPool pool, AddressBlock subnet, UInt128 gateway)
+    {
+        var withheld = new List<UInt128> { gateway };
+        foreach (var (name, text) in pool.Reserved)
+        {
+            if (ProblemOfAddress(text, subnet, out var address) is { } problem)
+                return $"invalid auxiliary address {name}={text}: {problem}";
+            if (address == gateway)
+                return $"invalid auxiliary address {name}={text}: the gateway uses it; set another with --gateway";
+            withheld.Add(address);
+        }
+        var range = pool.Range.Length > 0 ? AddressBlock.Parse(pool.Range) : subnet;
+        return new AddressSpace(subnet, range, withheld, []).Count > 0
+            ? null
+            : $"invalid {(pool.Range.Length > 0 ? $"ip-range {pool.Range}" : $"subnet {pool.Subnet}")}: it leaves no "
+                + "address for a task";
+    }
+
+    private static string? ProblemOfAddress(string text, AddressBlock subnet, out UInt128 address)
+    {
+        if (!AddressBlock.TryParseAddress(text, out address, out var isIpv6))
+            return "invalid address";
+        if (isIpv6 != subnet.IsIpv6)
+            return $"parent subnet is an {subnet.Family} block";
+        return subnet.Contains(address) ? null : $"parent subnet {subnet} doesn't contain this address";
+    }
+
+    private static IEnumerable<string> Overlapping(StateSnapshot state, AddressBlock subnet, string space) =>
+        from network in state.Networks.Values
+        from other in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6)
+        where other.Length > 0 && AddressBlock.Parse(other).Overlaps(subnet)
+        select network.IsVisibleIn(space)
+            ? $"{other} of network {network.Spec.Name}"
+            : "a network of another namespace";
+
+    private static AskedSubnet? FreeSubnet(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes) =>
+        new FreeSubnets(state, spec, nodes).Take(spec.SubnetSize) is { } subnet
+            ? new AskedSubnet(subnet, subnet.First + 1)
+            : null;
+
+    /// <summary>
+    /// A local one as RFC 4193 has it: the cluster's 40 bits are the same for all its networks and, most likely, no
+    /// other cluster's.
+    /// </summary>
+    private static AskedSubnet? FreeSubnet6(StateSnapshot state, Cluster cluster, int number)
+    {
+        AddressBlock[] taken =
+        [
+            .. state.Networks.Values.Where(network => network.Subnet6.Length > 0)
+                .Select(network => AddressBlock.Parse(network.Subnet6)),
+        ];
+        var prefix = ((UInt128)0xfd << 120) | ((UInt128)(StableHash.Of(cluster.Id.Value) >> 24) << 80);
+        for (var tries = 0; tries <= ushort.MaxValue; tries++)
+        {
+            var subnet = AddressBlock.Of(
+                prefix | ((UInt128)(ushort)(number + tries) << 64), Ipv6Prefix, isIpv6: true);
+            if (!taken.Any(subnet.Overlaps))
+                return new AskedSubnet(subnet, subnet.First + 1);
+        }
+        return null;
+    }
+
+    private sealed record AskedSubnet(AddressBlock Subnet, UInt128 Gateway);
+}

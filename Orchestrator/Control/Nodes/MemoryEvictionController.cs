@@ -1,0 +1,41 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Nodes;
+
+/// <summary>Evicts tasks from nodes under memory pressure, one at a time in the whole cluster.</summary>
+public sealed class MemoryEvictionController : IController
+{
+    private const string All = "all";
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    public string Name => "memory evictions";
+
+    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes);
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
+        IsEnabled(change.Snapshot) ? [All] : [];
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var state = context.State;
+        Node[] pressed = IsEnabled(state)
+            ? [.. state.Nodes.Values.Where(node => !node.IsDown && MemoryPressure.Of(node) is not null)]
+            : [];
+        if (pressed.Length == 0)
+            return new([], null);
+        var wakeAt = context.Now + Interval;
+        if (pressed.Any(node => MemoryVictims.AwaitsEffect(context, node)))
+            return new([], wakeAt);
+        var eviction = pressed.Where(node => node.IsReady)
+            .OrderByDescending(node => context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report.MemoryShortage)
+            .Select(node => MemoryVictims.Choose(context, node) is { } evicted
+                ? Transaction.Of(Change.Require(state.Cluster!), Change.Require(node), Change.Update(evicted))
+                : null)
+            .FirstOrDefault(transaction => transaction is not null);
+        return new(eviction is null ? [] : [eviction], wakeAt);
+    }
+
+    private static bool IsEnabled(StateSnapshot state) =>
+        state.Level >= Formats.Usage && MemoryPressure.EvictsTasks(state.Cluster?.Spec);
+}

@@ -1,0 +1,90 @@
+using Orchestrator.Control.Scheduling.Preemption;
+using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Nodes;
+
+/// <summary>Chooses the task to evict from a node under memory pressure.</summary>
+internal static class MemoryVictims
+{
+    /// <summary>A task that is less far above its reservation is not worth an interruption.</summary>
+    internal const long MinExcess = 16 << 20;
+
+    /// <summary>The least time between two evictions, so that the replacement of the first can start.</summary>
+    internal static readonly TimeSpan Pause = TimeSpan.FromSeconds(15);
+
+    /// <summary>
+    /// For so long, the replacement of an evicted task protects all tasks of its priority or higher on its node.
+    /// Otherwise a task that fits nowhere would travel from node to node, or displace the others one by one.
+    /// </summary>
+    internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
+
+    /// <summary>A task was evicted from the node, and the samples do not show the result yet.</summary>
+    public static bool AwaitsEffect(ReconcileContext context, Node node) =>
+        context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(task =>
+            (context.Now - task.Eviction!.At).Duration() < Pause
+            || (task.Status.State.HoldsResources()
+                ? Occupant.Of(context.State, task).LeavesSoon(context.State, context.Now)
+                : context.Usage.Of(task) is not null));
+
+    /// <returns>the task with its eviction, or null if no eviction is needed or would help</returns>
+    public static ServiceTask? Choose(ReconcileContext context, Node node)
+    {
+        var (state, tasks) = (context.State, context.State.TasksOn(node.Id));
+        if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report
+            || report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
+                || task.Status.State.IsTerminal() || Occupant.Of(state, task).LeavesSoon(state, context.Now)))
+            return null; // the report still counts memory that is being released
+        var floor = tasks.Values.Where(task => IsInCooldown(context, task))
+            .Min(task => (int?)Priority.Of(state, task).Level);
+        Victim[] victims =
+        [
+            .. tasks.Values.Select(task => AsVictim(context, task)).OfType<Victim>()
+                .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= floor)),
+        ];
+        // If all of them together cannot end the shortage, its cause is outside the tasks that may be evicted.
+        if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
+            return null;
+        var worst = victims.OrderBy(victim => victim.Level).ThenByDescending(victim => victim.Excess).First();
+        var reserved = worst.Reserved > 0 ? $"a reservation of {Amounts.OfBytes(worst.Reserved)}" : "no reservation";
+        return worst.Task.Evicted(new Eviction
+        {
+            Reason = $"{MemoryPressure.EvictionPrefix} on node {node.Description.Hostname}: the task used "
+                + $"{Amounts.OfBytes(worst.Used)} with {reserved}",
+            At = context.Now,
+        });
+    }
+
+    /// <summary>Tasks that share its network or volumes leave with the task, and so count with it.</summary>
+    private static Victim? AsVictim(ReconcileContext context, ServiceTask task)
+    {
+        var state = context.State;
+        if (task is not { Desired: <= TaskState.Complete, Eviction: null, Status.State: TaskState.Running }
+            || !Dependencies.Of(state.SpecOf(task)).IsEmpty || context.Usage.Of(task) is null)
+            return null;
+        ServiceTask[] group = [task, .. SharedTasks.FollowersOf(task, state).Where(SharedTasks.IsStaying)];
+        return group.Any(member => IsBoundToNode(state, member)) ? null : new Victim(
+            task, Occupant.Of(state, task).Level,
+            group.Sum(member => (long)(context.Usage.Of(member)?.Rates.Memory ?? 0)),
+            group.Sum(member => state.SpecOf(member).Template.TotalReservations()?.MemoryBytes ?? 0));
+    }
+
+    /// <summary>Its replacement would wait for this node, or start elsewhere without its data.</summary>
+    private static bool IsBoundToNode(StateSnapshot state, ServiceTask task) => task.OnlyNode is not null
+        || state.SpecOf(task).Template.AllMounts().Any(mount => mount.Type == MountType.Bind
+            ? !mount.ReadOnly
+            : mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()
+                && !VolumeDrivers.IsRemote(mount.Volume?.Driver));
+
+    /// <summary>A predecessor that is no longer in the task history may have been evicted.</summary>
+    private static bool IsInCooldown(ReconcileContext context, ServiceTask task) =>
+        task is { Desired: <= TaskState.Complete, Restart: { } restart }
+        && task.Status.State.HoldsResources()
+        && (context.Now - (task.RunningSince ?? task.Meta.CreatedAt)).Duration() < Cooldown
+        && (context.State.Task(restart.Replaces) is not { } predecessor || MemoryPressure.HasEvicted(predecessor));
+
+    private sealed record Victim(ServiceTask Task, int Level, long Used, long Reserved)
+    {
+        public long Excess => Used - Reserved;
+    }
+}

@@ -1,0 +1,67 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Nodes;
+
+/// <summary>Takes tasks away from a node that may not run them any more, whenever the node changed.</summary>
+public sealed class NodeController : IController
+{
+    public string Name => "nodes";
+
+    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Tasks);
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    {
+        if (change.Keys is not { } keys || keys.Any(key => key.Table == Table.Clusters))
+            return change.Snapshot.Nodes.Keys;
+        return keys.SelectMany(key => key.Table switch
+        {
+            Table.Nodes => [key.Key],
+            Table.Tasks when StaysOnDrained(change.Snapshot, key.Key) is { } node => [node],
+            _ => Array.Empty<string>(),
+        });
+    }
+
+    /// <summary>A task that came to run after its node was looked at does not know yet that it has to go.</summary>
+    private static string? StaysOnDrained(StateSnapshot state, string key) =>
+        state.Tasks.TryGetValue(key, out var task) && task is { Eviction: null, Desired: <= TaskState.Complete }
+            && task.Status.State == TaskState.Running && NodeFitness.IsDrained(state, task)
+            ? task.NodeId!.Value.Value
+            : null;
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        if (context.State.Node(new NodeId(key)) is not { } node)
+            return new ControllerDecision([], null);
+        var evictions = UnfitTasks.Find(context.State, node).Select(unfit => Change.Update(unfit.Task.Evicted(
+            new Eviction { Reason = unfit.Reason, At = context.Now }))).Concat(Drained(context, node))
+            .DistinctBy(change => change.Key);
+        // For the node as it was: one that got back what it lost keeps its tasks.
+        var parts = evictions.Chunk(ControllerDecision.MostInOnePart)
+            .Select(part => new Transaction { Changes = [Change.Require(node), .. part] });
+        return new ControllerDecision([.. parts], null);
+    }
+
+    /// <summary>
+    /// What runs on a drained node leaves it within the limits of its service; what has not left by the end of that
+    /// stays.
+    /// </summary>
+    private static IEnumerable<Change> Drained(ReconcileContext context, Node node)
+    {
+        if (context.State.Level < Formats.Lifecycle)
+            return [];
+        var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
+        var kept = tasks.Where(task => task.Eviction is { Drains: true } && !NodeFitness.IsDrained(context.State, task))
+            .Select(task => Change.Update(task with { Meta = task.Meta.Touched(context.Now), Eviction = null }));
+        if (node.Spec.Availability != Availability.Drain)
+            return kept;
+        var eviction = new Eviction
+        {
+            Reason = $"node {node.Description.Hostname} is drained", At = context.Now, Gentle = true, Drains = true,
+        };
+        // A global service's task needs the mark only to count the deadline that may override its budget.
+        return tasks.Where(task => task is { Eviction: null, Status.State: TaskState.Running }
+                && (task.OnlyNode is null || NodeFitness.IsProtected(context.State, task))
+                && NodeFitness.IsDrained(context.State, task))
+            .Select(task => Change.Update(task.Evicted(eviction))).Concat(kept);
+    }
+}

@@ -1,0 +1,116 @@
+using Orchestrator.Control.Pods;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Nodes;
+
+/// <summary>Whether the node of a task still counts.</summary>
+internal static class NodeFitness
+{
+    /// <summary>The node is gone or does not answer: nothing will be heard of the task for now.</summary>
+    public static bool IsLost(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } id && state.Node(id) is not { IsDown: false };
+
+    /// <summary>
+    /// Nothing is heard of it, and another one in its slot would run beside it: its node is still to stop it by itself.
+    /// </summary>
+    public static bool MayRunOn(StateSnapshot state, ServiceTask task) => PodIdentity.AwaitsNode(state, task)
+        || (task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } }
+            && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task)));
+
+    /// <summary>
+    /// The task must run elsewhere at once: its node is lost, or has been emptied for long enough. One that has no
+    /// other node waits for its own.
+    /// </summary>
+    public static bool MustLeave(TaskPlan plan, ServiceTask task) =>
+        !MayRunOn(plan.State, task) && ((task.OnlyNode is null && IsLostForLong(plan, task))
+            || (IsDrained(plan.State, task) && !MayTakeItsTime(plan, task) && !WaitsForBudget(plan, task)));
+
+    /// <summary>
+    /// The task on a drained node keeps running for its budget. It would be missing for as long as the drain lasts, so
+    /// only a deadline that the user has set overrides the budget.
+    /// </summary>
+    public static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
+    {
+        var state = plan.State;
+        if (task is not { Run: 0, Status.State: TaskState.Running } || !IsDrained(state, task) || IsLost(state, task))
+            return false;
+        if (task.Eviction?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!) is { } deadline)
+        {
+            if (deadline <= plan.Now)
+                return false;
+            plan.WakeAt(deadline);
+        }
+        return StaysWithOwner(state, task) || (IsProtected(state, task) && !plan.Admits(task, StopPurpose.Eviction));
+    }
+
+    /// <summary>Among the task and its sidecars, one has a budget and one is bound to the node by its data.</summary>
+    public static bool IsProtected(StateSnapshot state, ServiceTask task)
+    {
+        ServiceTask[] together = [.. AvailabilityGate.WithSidecars(state, [task])];
+        return together.Any(one => AvailabilityGate.HasBudget(state, one))
+            && together.Any(one => VolumeFailover.IsPinned(state, one));
+    }
+
+    /// <summary>A protected task's sidecar stops with it, unless that task <see cref="LeavesLast"/>.</summary>
+    public static bool StaysWithOwner(StateSnapshot state, ServiceTask task) =>
+        AvailabilityGate.WithOwners(state, task).Skip(1).Any(owner =>
+            !ReservationTable.IsLeaving(owner) && (IsGlobal(task) || !IsGlobal(owner)) && IsProtected(state, owner));
+
+    /// <summary>Nothing waits for the node any more.</summary>
+    private static bool IsLostForLong(TaskPlan plan, ServiceTask task)
+    {
+        if (!IsLost(plan.State, task))
+            return false;
+        if (plan.State.Node(task.NodeId!.Value) is not { } node
+            || plan.State.Service(task.ServiceId) is not { } service)
+            return true;
+        if (Rescheduling.Of(service.Spec, plan.State.Cluster?.Spec) is not { } wait)
+            return false;
+        if (node.Status.Since + wait <= plan.Now)
+            return true;
+        plan.WakeAt(node.Status.Since + wait);
+        return false;
+    }
+
+    /// <summary>False for a task that stays until the drain has moved its volumes.</summary>
+    public static bool IsDrained(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
+        && !VolumeDrains.Keeps(state, node, task);
+
+    /// <summary>
+    /// Its node's controller tells it to go, and from then on counts the node's deadline. Under older leaders it goes
+    /// at once.
+    /// </summary>
+    private static bool MayTakeItsTime(TaskPlan plan, ServiceTask task)
+    {
+        if (LeavesLast(plan.State, task))
+            return true;
+        if (plan.State.Level < Formats.Lifecycle || task.OnlyNode is not null || task.Status.State != TaskState.Running)
+            return false;
+        if (task.Eviction is not { } eviction)
+            return true;
+        var deadline = eviction.At + Draining.DeadlineOf(plan.State.Node(task.NodeId!.Value)!);
+        if (!eviction.Gentle || deadline <= plan.Now)
+            return false;
+        plan.WakeAt(deadline);
+        return true;
+    }
+
+    /// <summary>
+    /// A global service's task stays on a drained node until the other tasks there have ended, since they may need it.
+    /// </summary>
+    public static bool LeavesLast(StateSnapshot state, ServiceTask task) =>
+        IsGlobal(task) && task.Status.State == TaskState.Running && IsDrained(state, task) && !IsLost(state, task)
+        && state.TasksOn(task.NodeId!.Value).Values
+            .Any(other => !IsGlobal(other) && other.Status.State.HoldsResources());
+
+    private static bool IsGlobal(ServiceTask task) => task is { OnlyNode: not null, Run: 0 };
+
+    /// <summary>Its only node takes no other task now: it is paused, full, unreachable or gone.</summary>
+    public static bool IsHeld(StateSnapshot state, ServiceTask task) =>
+        task.OnlyNode is { } only && !(state.Node(only) is { } node && node.TakesTasks);
+}

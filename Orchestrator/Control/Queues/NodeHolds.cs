@@ -1,0 +1,117 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Scheduling.Preemption;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Queues;
+
+/// <summary>Keeps small tasks from taking the capacity that jobs free on a node, until a large task fits.</summary>
+internal sealed class NodeHolds
+{
+    private static readonly TimeSpan Delay = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan Limit = TimeSpan.FromHours(1);
+
+    /// <summary>After a hold has expired, its queue gets no other for this long.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
+
+    private const int NodesPerHold = 10;
+
+    private readonly SchedulingRun _run;
+
+    /// <summary>By namespace: the task whose hold is in force.</summary>
+    private readonly Dictionary<string, TaskId> _holders = new(StringComparer.Ordinal);
+
+    private readonly HashSet<string> _paused = new(StringComparer.Ordinal);
+    private readonly List<(Candidate Node, ServiceSpec Spec, TaskGrant? Grant)> _claimed = [];
+    private readonly StateSnapshot _state;
+
+    public NodeHolds(StateSnapshot state, SchedulingRun run, ServiceTask[] waiting)
+    {
+        (_state, _run) = (state, run);
+        foreach (var task in waiting)
+            if (ExpiredHoldOf(task) is { } expired)
+            {
+                _paused.Add(state.SpecOf(task).Namespace);
+                run.Nominate(task.Id, expired);
+                run.WakeAt(expired.At + Limit + Pause);
+            }
+            else if (task.Nomination is { IsHold: true } hold && (run.Now - hold.At).Duration() < Limit)
+                _holders.TryAdd(state.SpecOf(task).Namespace, task.Id);
+    }
+
+    public bool IsHolding(ServiceTask task) => task.Nomination is { IsHold: true }
+        && _holders.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
+
+    /// <summary>An expired hold stays on its task during the pause, so that the next leader knows of it.</summary>
+    private Nomination? ExpiredHoldOf(ServiceTask task) => task.Nomination is { IsHold: true } hold
+        && _run.Now - hold.At is var age && age >= Limit && age < Limit + Pause ? hold : null;
+
+    public void Release(ServiceTask task)
+    {
+        if (IsHolding(task))
+            _holders.Remove(_state.SpecOf(task).Namespace);
+    }
+
+    /// <summary>Starts or renews the task's hold, and sets the capacity aside for this decision.</summary>
+    public Nomination? TryHold(Claimant claimant, ServiceTask task)
+    {
+        var space = claimant.Group.Request.Spec.Namespace;
+        var former = IsHolding(task) ? task.Nomination : null;
+        Release(task);
+        if (claimant.Demand.IsEmpty || (former is null && (_paused.Contains(space) || _holders.ContainsKey(space)
+            || _holders.Count >= Math.Max(1, _run.Table.Count / NodesPerHold) || !_run.IsDue(claimant.Since + Delay))))
+            return null;
+        var node = former is not null && _run.Table.Find(former.Node.Value) is { } same && claimant.IsFull(same)
+            && WithoutJobs(claimant, same) is not null
+                ? same
+                : Choose(claimant);
+        if (node is null)
+            return null;
+        var left = WithoutJobs(claimant, node)!;
+        var grant = Grants.Choose(claimant.Group, node.Node, left, skipped: 0, shared: []);
+        _run.Preemptions.Claim(claimant.Who, node, left);
+        _claimed.Add((node, claimant.Group.Request.Spec, grant));
+        _holders.Add(space, task.Id);
+        var hold = new Nomination { Node = node.Node.Id, At = former?.At ?? _run.Now, IsHold = true };
+        _run.WakeAt(hold.At + Limit);
+        return hold;
+    }
+
+    public bool IsHeld(Candidate node) => _claimed.Exists(held => held.Node == node);
+
+    /// <summary>Whether one of these tasks would fit on a node if it were not held.</summary>
+    public bool Blocks(Claimant claimant) => _claimed.Exists(held => claimant.IsFull(held.Node)
+        && Preemptions.FitsWith(held.Node.Usage.With(held.Spec, held.Grant, -1), claimant.Group, held.Node));
+
+    /// <summary>The node that lacks the least. A task needs no hold where the end of any one job is enough.</summary>
+    private Candidate? Choose(Claimant claimant)
+    {
+        var best = claimant.NodesToSearch(_run.Table, _run.Now, Delay, out var isPartial)
+            .Where(node => WithoutJobs(claimant, node) is not null && EndingOn(node).Any(
+                job => !Demand.Of(job.Spec).IsEmpty
+                    && !Preemptions.FitsWith(job.LeftBy(node.Usage), claimant.Group, node)))
+            .MinBy(node => (Shortage(claimant.Group.Request, node), node.Tie));
+        if (best is null && isPartial)
+            _run.WakeAt(_run.Now + Delay);
+        return best;
+    }
+
+    /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
+    private NodeUsage? WithoutJobs(Claimant claimant, Candidate node) =>
+        EndingOn(node).Aggregate(node.Usage, (usage, job) => job.LeftBy(usage)) is var left
+        && Preemptions.FitsWith(left, claimant.Group, node) ? left : null;
+
+    private IEnumerable<Occupant> EndingOn(Candidate node) =>
+        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);
+
+    /// <summary>The largest missing part of a resource that the task reserves.</summary>
+    private static double Shortage(SchedulingRequest request, Candidate node)
+    {
+        var (usage, capacity) = (node.Usage, node.Capacity);
+        return request.Generic.Select(wanted => Missing(wanted.Count, Grants.FreeOf(wanted.Kind, capacity, usage)))
+            .Append(Missing(request.NanoCpus, capacity.NanoCpus - usage.NanoCpus))
+            .Append(Missing(request.MemoryBytes, capacity.MemoryBytes - usage.MemoryBytes)).Max();
+
+        static double Missing(long wanted, long free) => wanted == 0 ? 0 : 1 - ((double)free / wanted);
+    }
+}

@@ -1,0 +1,155 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Scheduling.Preemption;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Queues;
+
+/// <summary>
+/// Sets capacity aside for tasks that fit nowhere: by reclaiming it from other queues, by preempting lower priorities
+/// of their own queue, or by holding a node.
+/// </summary>
+internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueShares shares, NodeHolds holds)
+{
+    /// <summary>Lets short tasks end by themselves, and limits the rate of any chain of preemptions.</summary>
+    public static readonly TimeSpan ReclaimDelay = TimeSpan.FromSeconds(10);
+
+    /// <summary>A search that left out nodes continues with the next ones after this time.</summary>
+    public static readonly TimeSpan SearchPeriod = TimeSpan.FromSeconds(5);
+
+    /// <summary>Tasks of one queue that wait for preempted tasks at the same time.</summary>
+    private const int MaxClaims = 64;
+
+    private readonly ReclaimPlanner _planner = new(state, run.Preemptions, shares);
+    private readonly Dictionary<QueueShare, int> _claims = [];
+
+    /// <summary>Nodes with preempted tasks, which may free more than their claimant needs.</summary>
+    private readonly SortedSet<int> _vacated = [];
+
+    /// <returns>whether capacity was set aside for the last task</returns>
+    public bool Resolve(Claimant claimant, BlockedTasks blocked)
+    {
+        var (at, count) = (0, blocked.Tasks.Length);
+        if (blocked.Tasks is [{ Nomination.IsHold: false }])
+            return Renew(claimant, blocked);
+        while (at < count && TryReclaim(claimant, blocked, at))
+            at++;
+        if (at < count && claimant.Who.Priority.MayEvict)
+            at += PreemptByPriority(claimant, blocked, at);
+        if (at < count && holds.TryHold(claimant, blocked.Tasks[at]) is { } hold)
+        {
+            run.Nominate(blocked.Tasks[at].Id, hold);
+            Admit(claimant, blocked.Indexes[at++],
+                $"holding node {state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
+        }
+        if (at < count && CauseOf(claimant) is { } cause && $"{cause}: {blocked.Reason}" is var text)
+            foreach (var index in blocked.Indexes.AsSpan(at))
+                run.Refuse(index, text);
+        return at == count;
+    }
+
+    /// <summary>A nominee whose node can no longer take it returns to its line in the next decision.</summary>
+    private bool Renew(Claimant claimant, BlockedTasks blocked)
+    {
+        var task = blocked.Tasks[0];
+        if (run.Table.Find(task.Nomination!.Node.Value) is not { } node || (claimant.Who.Only ?? node) != node
+            || !NodeFilters.Fixed.PassAll(claimant.Group, node)
+            || run.Preemptions.WithoutVictims(claimant.Group, node) is not { } plan)
+            return false;
+        Claim(claimant, plan, task, reason: "");
+        run.Nominate(task.Id, task.Nomination);
+        _vacated.Add(node.Index);
+        Admit(claimant, blocked.Indexes[0], task.Status.Error);
+        return true;
+    }
+
+    private bool TryReclaim(Claimant claimant, BlockedTasks blocked, int at)
+    {
+        var task = blocked.Tasks[at];
+        if (_claims.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task)
+            || _planner.FloorFor(claimant) is not { } floor || !run.IsDue(claimant.Since + ReclaimDelay))
+            return false;
+        var nodes = claimant.NodesToSearch(run.Table, run.Now, SearchPeriod, out var isPartial);
+        if (isPartial)
+            nodes.InsertRange(0, _vacated.Select(index => run.Table[index]).Where(claimant.IsFull));
+        nodes.RemoveAll(holds.IsHeld); // the victims would have to make room for the holder too
+        if (_planner.Plan(claimant, nodes, floor) is not { } plan)
+        {
+            if (isPartial)
+                run.WakeAt(run.Now + SearchPeriod);
+            return false;
+        }
+        if (!plan.Victims.IsEmpty && AwaitsPredecessor(task))
+            return false;
+        // The victim's status must not name another namespace.
+        var right = floor > 0 ? "fair share" : "guarantee";
+        Claim(claimant, plan, task, $"preempted: another queue reclaimed its {right}");
+        Admit(claimant, blocked.Indexes[at], $"queue {claimant.Queue.Name} is reclaiming capacity: waiting for tasks "
+            + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
+        return true;
+    }
+
+    /// <summary>A move that only improves the spread is not worth another queue's task.</summary>
+    private bool IsRebalanced(ServiceTask task) => task.Restart is { } restart && state.Task(restart.Replaces)
+        is { Eviction: { Gentle: true, Drains: false }, Desired: <= TaskState.Complete };
+
+    /// <summary>
+    /// The task that it replaces is stopping. The search misses that node while the old task blocks it with a host
+    /// port, a replica limit or an anti-affinity, or if it is not among the nodes that are searched.
+    /// </summary>
+    private bool AwaitsPredecessor(ServiceTask task) => task.Restart is { } restart
+        && state.Task(restart.Replaces) is { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete } old
+        && old.Status.State.HoldsResources() && state.Node(node)?.TakesTasks == true
+        && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now));
+
+    /// <returns>the number of tasks that got a claim</returns>
+    private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int from)
+    {
+        var (at, made) = (from, run.Preemptions.Made.Count);
+        foreach (var text in run.Preemptions.MakeRoom(claimant.Who, blocked.Tasks[from..], blocked.Reason)
+            .TakeWhile(text => text != blocked.Reason))
+            Admit(claimant, blocked.Indexes[at++], text);
+        RecordPreemptions(made);
+        return at - from;
+    }
+
+    private void Claim(Claimant claimant, RoomPlan plan, ServiceTask task, string reason)
+    {
+        var made = run.Preemptions.Made.Count;
+        run.Preemptions.Take(claimant.Who, plan, task, reason);
+        _claims[claimant.Queue] = _claims.GetValueOrDefault(claimant.Queue) + 1;
+        RecordPreemptions(made);
+    }
+
+    /// <param name="from">the first that is new</param>
+    private void RecordPreemptions(int from)
+    {
+        foreach (var made in run.Preemptions.Made.Skip(from))
+        {
+            run.Nominate(made.For.Id, new Nomination { Node = made.Node.Id, At = run.Now });
+            _vacated.Add(run.Table.Find(made.Node.Key)!.Index);
+            foreach (var spec in made.Victims.Select(state.SpecOf))
+                shares.Of(spec.Namespace).Evict(Demand.Of(spec));
+        }
+    }
+
+    private void Admit(Claimant claimant, int index, string status)
+    {
+        claimant.Queue.Admit(claimant.Demand, 1);
+        run.Refuse(index, status);
+    }
+
+    /// <summary>It has no numbers, because every change of the text rewrites all waiting tasks.</summary>
+    /// <returns>null unless the tasks wait because of queues</returns>
+    private string? CauseOf(Claimant claimant)
+    {
+        var queue = claimant.Queue;
+        if (holds.Blocks(claimant))
+            return "capacity is held for a larger task that has waited longer";
+        if (claimant.IsReplacement || claimant.Demand.IsEmpty || shares.ActiveWeight == queue.Weight
+            || !claimant.FullNodes(run.Table).Any())
+            return null;
+        return queue.Covers(claimant.Demand) ? $"queue {queue.Name} is below its guarantee"
+            : queue.LevelWith(claimant.Demand, 1) > shares.FairLevel ? $"queue {queue.Name} would exceed its fair share"
+            : $"queue {queue.Name} is below its fair share";
+    }
+}

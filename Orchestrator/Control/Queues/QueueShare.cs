@@ -1,0 +1,103 @@
+namespace Orchestrator.Control.Queues;
+
+/// <summary>One namespace's part of the cluster, including what the current decision has admitted.</summary>
+/// <remarks>
+/// A level is a share of the cluster divided by the weight. Each is computed by one division of whole numbers, so equal
+/// fractions compare as equal.
+/// </remarks>
+/// <param name="space">as stored</param>
+internal sealed class QueueShare(string space, QueueSettings settings, IReadOnlyDictionary<string, long> capacity)
+{
+    private readonly Dictionary<string, double> _allocated = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, double> _staying = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, double> _guaranteed = new(StringComparer.Ordinal);
+
+    public string Name => Namespaces.FromStored(space);
+
+    public QueueSettings Settings => settings;
+
+    public int Weight => settings.Weight ?? QueueSettings.DefaultWeight;
+
+    /// <summary>The level of the dominant resource.</summary>
+    public double Level { get; private set; }
+
+    /// <summary>It holds resources, or has a waiting task that reserves some.</summary>
+    public bool IsActive { get; set; }
+
+    public IEnumerable<string> Resources => _allocated.Keys.Union(_guaranteed.Keys);
+
+    /// <summary>Includes stopping tasks, so that a long grace period gains a queue nothing.</summary>
+    public double Allocated(string resource) => _allocated.GetValueOrDefault(resource);
+
+    public double Guaranteed(string resource) => _guaranteed.GetValueOrDefault(resource);
+
+    public void Guarantee(string resource, long amount) => _guaranteed[resource] = amount;
+
+    /// <summary>Once per resource, before any other use.</summary>
+    public void Load(string resource, double held, double leaving)
+    {
+        (_allocated[resource], _staying[resource]) = (held, held - leaving);
+        Level = Math.Max(Level, LevelOf(resource, held));
+        IsActive = true;
+    }
+
+    /// <summary>Counts tasks that were placed, or for which capacity was set aside.</summary>
+    public void Admit(ImmutableArray<Demand> demand, int tasks)
+    {
+        Level = LevelWith(demand, tasks);
+        foreach (var (resource, amount) in demand)
+            _allocated[resource] = Allocated(resource) + (amount * tasks);
+    }
+
+    public void Evict(ImmutableArray<Demand> demand)
+    {
+        foreach (var (resource, amount) in demand)
+            _staying[resource] = _staying.GetValueOrDefault(resource) - amount;
+    }
+
+    public double LevelWith(ImmutableArray<Demand> demand, int tasks)
+    {
+        var level = Level;
+        foreach (var (resource, amount) in demand)
+            level = Math.Max(level, LevelOf(resource, Allocated(resource) + (amount * tasks)));
+        return level;
+    }
+
+    /// <summary>The queue's rank for its next task, once it has been given <paramref name="earlier"/> more.</summary>
+    public QueueRank RankFor(ImmutableArray<Demand> demand, int earlier)
+    {
+        var used = 0.0;
+        foreach (var (resource, amount) in demand)
+            used = Guaranteed(resource) is > 0 and var guaranteed
+                ? Math.Max(used, (Allocated(resource) + (amount * earlier)) / guaranteed)
+                : double.PositiveInfinity;
+        return used < 1 ? new(IsBorrowing: false, used) : new(IsBorrowing: true, LevelWith(demand, earlier));
+    }
+
+    /// <summary>One more such task stays within the guarantee.</summary>
+    public bool Covers(ImmutableArray<Demand> demand) =>
+        demand.All(one => Allocated(one.Resource) + one.Amount <= Guaranteed(one.Resource));
+
+    /// <summary>Whether the queue is above its guarantee and above the level in any resource.</summary>
+    public bool HasSurplus(double level) => !settings.IsProtected
+        && _staying.Any(one => one.Value > Guaranteed(one.Key) && LevelOf(one.Key, one.Value) > level);
+
+    /// <summary>Whether the queue keeps its guarantee and the level in this resource after losing the amount.</summary>
+    public bool CanSpare(string resource, double amount, double level) =>
+        _staying.GetValueOrDefault(resource) - amount is var rest
+        && rest >= Guaranteed(resource) && LevelOf(resource, rest) >= level;
+
+    /// <summary>The level without tasks that are stopping or evicted.</summary>
+    public double StayingLevel() => _staying.Select(one => LevelOf(one.Key, one.Value)).DefaultIfEmpty().Max();
+
+    private double LevelOf(string resource, double amount) =>
+        capacity.GetValueOrDefault(resource) is > 0 and var total ? amount / ((double)total * Weight) : 0;
+}
+
+/// <summary>Decides which queue admits a task next: the lowest.</summary>
+/// <param name="Level">below the guarantee, the used part of the guarantee; else the queue's level</param>
+internal readonly record struct QueueRank(bool IsBorrowing, double Level) : IComparable<QueueRank>
+{
+    public int CompareTo(QueueRank other) =>
+        IsBorrowing != other.IsBorrowing ? IsBorrowing.CompareTo(other.IsBorrowing) : Level.CompareTo(other.Level);
+}

@@ -1,0 +1,128 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Queues;
+
+/// <summary>
+/// The cluster's capacity and every queue's part of it. It reads the store's sums, and only the tasks of nodes that are
+/// down or drained.
+/// </summary>
+internal sealed class QueueShares
+{
+    private static readonly QueueSettings Unset = new();
+
+    private readonly Dictionary<string, QueueShare> _queues = new(StringComparer.Ordinal);
+
+    /// <param name="waiting">the specs of the waiting tasks</param>
+    public QueueShares(StateSnapshot state, IEnumerable<ServiceSpec> waiting)
+    {
+        Capacity = CapacityOf(state);
+        foreach (var row in state.All(StoredKinds.Namespaces).Values)
+        {
+            var space = Namespaces.ToStored(row.Name);
+            _queues.Add(space, new(space, row.Queue ?? Unset, Capacity));
+        }
+        _queues.TryAdd("", new("", Unset, Capacity));
+        LoadAllocations(state);
+        LoadGuarantees();
+        foreach (var spec in waiting)
+            if (Of(spec.Namespace) is { IsActive: false } queue)
+                queue.IsActive = !Demand.Of(spec).IsEmpty;
+        ActiveWeight = All.Where(queue => queue.IsActive).Sum(queue => queue.Weight);
+    }
+
+    /// <summary>By resource.</summary>
+    public IReadOnlyDictionary<string, long> Capacity { get; }
+
+    public IEnumerable<QueueShare> All => _queues.Values;
+
+    /// <summary>The sum over the active queues.</summary>
+    public int ActiveWeight { get; }
+
+    /// <summary>The level of every active queue if the cluster is divided by weight.</summary>
+    public double FairLevel => 1.0 / Math.Max(1, ActiveWeight);
+
+    public static bool AreEnabled(StateSnapshot state) =>
+        state.All(StoredKinds.Namespaces) is { IsEmpty: false } rows && rows.Values.Any(row => row.Queue is not null);
+
+    public static Dictionary<string, long> CapacityOf(StateSnapshot state)
+    {
+        var capacity = new Dictionary<string, long>(StringComparer.Ordinal);
+        foreach (var node in state.Nodes.Values.Where(IsCounted))
+        {
+            var resources = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
+            Add(ResourceNames.Cpu, resources.NanoCpus);
+            Add(ResourceNames.Memory, resources.MemoryBytes);
+            if (!resources.Generic.IsEmpty)
+                foreach (var kind in resources.Generic.Select(one => one.Kind).Distinct(StringComparer.Ordinal))
+                    Add(ResourceNames.OfGeneric(kind), Grants.TotalOf(kind, resources));
+        }
+        return capacity;
+
+        void Add(string resource, long amount) =>
+            capacity[resource] = long.CreateSaturating((Int128)capacity.GetValueOrDefault(resource) + amount);
+    }
+
+    /// <summary>A paused node counts, because its tasks keep running.</summary>
+    public static bool IsCounted(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
+
+    /// <param name="space">as stored</param>
+    public QueueShare Of(string space)
+    {
+        if (!_queues.TryGetValue(space, out var queue))
+            _queues.Add(space, queue = new(space, Unset, Capacity));
+        return queue;
+    }
+
+    /// <summary>Tasks on uncounted nodes are left out, or a lost node would cost a queue its share.</summary>
+    private void LoadAllocations(StateSnapshot state)
+    {
+        var outside = new ReservationTable(state.Reservations);
+        foreach (var id in state.UsageByNode.Keys)
+            if (state.Nodes.GetValueOrDefault(id) is not { } node || !IsCounted(node))
+                foreach (var task in state.TasksOn(new NodeId(id)).Values.Where(TaskTable.HoldsNode))
+                    outside.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
+        foreach (var (key, amount) in outside.ToImmutable())
+        {
+            var slash = key.IndexOf('/', StringComparison.Ordinal);
+            Of(key[..slash]).Load(key[(slash + 1)..], amount.Held, amount.Leaving);
+        }
+    }
+
+    /// <summary>
+    /// A resource without a guarantee of its own gets the queue's smallest guaranteed fraction, out of what the
+    /// explicit guarantees leave. Guarantees that exceed the capacity shrink in proportion.
+    /// </summary>
+    private void LoadGuarantees()
+    {
+        QueueShare[] guaranteed = [.. All.Where(queue => !queue.Settings.Guarantees.IsEmpty)];
+        foreach (var (resource, total) in Capacity)
+        {
+            var (stated, implied) = (new List<(QueueShare, long)>(), new List<(QueueShare, long)>());
+            foreach (var queue in guaranteed)
+                if (queue.Settings.Guarantees.FirstOrDefault(one => one.Resource == resource) is { } own)
+                    stated.Add((queue, AmountOf(own, total)));
+                else
+                    implied.Add((queue, Implied(queue, total)));
+            Divide(resource, implied, total - Divide(resource, stated, total));
+        }
+    }
+
+    private static long AmountOf(ResourceGuarantee guarantee, long capacity) =>
+        guarantee.IsRelative ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.Whole) : guarantee.Amount;
+
+    private long Implied(QueueShare queue, long total) => queue.Settings.Guarantees
+        .Where(one => one.Amount > 0 && Capacity.GetValueOrDefault(one.Resource) > 0)
+        .Select(one => one.IsRelative ? AmountOf(one, total)
+            : (long)((Int128)total * one.Amount / Math.Max(one.Amount, Capacity[one.Resource])))
+        .DefaultIfEmpty().Min();
+
+    /// <returns>the part of <paramref name="available"/> that was given</returns>
+    private static long Divide(string resource, List<(QueueShare Queue, long Amount)> wanted, long available)
+    {
+        var sum = wanted.Aggregate(Int128.Zero, (all, one) => all + one.Amount);
+        foreach (var (queue, amount) in wanted)
+            queue.Guarantee(resource, sum <= available ? amount : (long)((Int128)amount * available / sum));
+        return (long)Int128.Min(sum, available);
+    }
+}

@@ -1,0 +1,61 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Quotas;
+
+/// <summary>The resources that services are charged for. Pure.</summary>
+/// <remarks>Decimal, because the product of two valid numbers can exceed 64 bits.</remarks>
+internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, decimal Tasks, decimal Ports)
+{
+    public static QuotaUsage operator +(QuotaUsage a, QuotaUsage b) =>
+        new(a.NanoCpus + b.NanoCpus, a.MemoryBytes + b.MemoryBytes, a.Tasks + b.Tasks, a.Ports + b.Ports);
+
+    public static QuotaUsage operator -(QuotaUsage a, QuotaUsage b) =>
+        new(a.NanoCpus - b.NanoCpus, a.MemoryBytes - b.MemoryBytes, a.Tasks - b.Tasks, a.Ports - b.Ports);
+
+    public static QuotaUsage Of(StateSnapshot state, string space)
+    {
+        var services = space == Namespaces.Default
+            ? state.Services.Values.Where(service => service.Namespace.Length == 0)
+            : state.Claims.StartingWith($"{Claim.OnNamespace(space)}{(int)Table.Services}/")
+                .Select(claim => state.Services[claim.Value]);
+        return services.Aggregate(default(QuotaUsage), (sum, service) => sum + Of(state, service));
+    }
+
+    public static QuotaUsage Of(StateSnapshot state, Service service) => Of(
+        state, service,
+        service.Spec.Mode.IsPerNode ? (ulong)state.Nodes.Count : state.ScaledSpecOf(service).Mode.AtOnce);
+
+    /// <summary>
+    /// Each task counts with the highest limits among the revisions in use. A paused update to lower limits would
+    /// otherwise free resources that its old tasks still have.
+    /// </summary>
+    public static QuotaUsage Of(StateSnapshot state, Service service, decimal tasks)
+    {
+        var spec = service.Spec;
+        var inUse = state.TasksOf(service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+            .Select(task => (ulong?)task.Revision)
+            .Append(service.UpdateStatus is { State: UpdateState.Updating } update ? update.From : null);
+        ServiceSpec[] specs =
+        [
+            spec,
+            .. inUse.OfType<ulong>().Distinct().Select(number => state.Revision(service.Id, number)?.Spec)
+                .OfType<ServiceSpec>(),
+        ];
+        return new(tasks * specs.Max(Cpu), tasks * specs.Max(Memory), tasks, specs.Max(PortCount));
+    }
+
+    /// <summary>Of the main container.</summary>
+    public static long CpuLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.NanoCpus ?? 0;
+
+    public static long MemoryLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.MemoryBytes ?? 0;
+
+    /// <summary>A reservation may exceed the limit, and keeps other tasks off the node.</summary>
+    private static long Cpu(ServiceSpec spec) => spec.Template.Peak(
+        resources => Math.Max(resources?.Limits?.NanoCpus ?? 0, resources?.Reservations?.NanoCpus ?? 0));
+
+    private static long Memory(ServiceSpec spec) => spec.Template.Peak(
+        resources => Math.Max(resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0));
+
+    private static long PortCount(ServiceSpec spec) => spec.Endpoint?.Ports.Length ?? 0;
+}

@@ -1,0 +1,89 @@
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>
+/// The definition of "in use", which every removal and prune consults. An object is in use if a spec of
+/// <see cref="SpecsOf"/> names it, whether or not a task runs. Pure; one instance for each decision.
+/// </summary>
+/// <param name="state">a namespace's view finds only that namespace's users</param>
+internal sealed class InUse(StateSnapshot state)
+{
+    public VolumeNeeds Volumes => field ??= new(state, Specs);
+
+    private (Service Service, ServiceSpec Spec)[] Specs => field ??=
+        [.. state.Services.Values.SelectMany(service => SpecsOf(state, service), (service, spec) => (service, spec))];
+
+    private ILookup<string, Service> ByNetwork => field ??= (
+        from use in Specs
+        from network in use.Spec.Template.Networks.Select(one => one.Network)
+            .Union(state.NetworksOf(use.Spec).Select(one => one.Key))
+        select (network, use.Service)).ToLookup(use => use.network, use => use.Service);
+
+    /// <summary>
+    /// The specs from which a task may start without a further request: the current one, the one that an unfinished
+    /// update falls back to, and those of open job runs and of tasks that are not replaced yet.
+    /// </summary>
+    public static IEnumerable<ServiceSpec> SpecsOf(StateSnapshot state, Service service)
+    {
+        if (service.Revision == 1)
+            return [service.Spec];
+        var numbers = state.TasksOf(service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete
+                && (!task.Status.State.IsTerminal() || service.UpdateStatus is { IsPaused: true }))
+            .Select(task => task.Revision).ToHashSet();
+        numbers.UnionWith((service.Job?.Runs ?? []).Where(run => run.IsOpen).Select(run => run.Template));
+        if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } fallback })
+            numbers.Add(fallback);
+        numbers.Remove(service.TemplateRevision);
+        return numbers.Order().Select(number => state.Revision(service.Id, number)?.Spec).OfType<ServiceSpec>()
+            .Prepend(service.Spec);
+    }
+
+    /// <summary>The services that need this version of a secret or config, for a container or a domain.</summary>
+    public IEnumerable<Service> ServicesOf(TaskFile file) => Specs
+        .Where(use => ServiceFiles.NamedBy(use.Spec).Any(one => one.Id == file.Id)
+            || IsNamed(file, use.Spec.Namespace, GatewayOptions.SecretsOf(use.Spec)))
+        .Select(use => use.Service).DistinctBy(service => service.Id);
+
+    public IEnumerable<Service> ServicesOf(NetworkId network) =>
+        ByNetwork[network.Value].DistinctBy(service => service.Id);
+
+    /// <summary>By a service, or by a task, container or service name with an address on it.</summary>
+    public bool IsUsed(NetworkId network) =>
+        state.Claims.StartingWith(Claim.OnNetwork(network)).Any() || ByNetwork.Contains(network.Value);
+
+    /// <summary>The policy that opens its repository with this secret.</summary>
+    public BackupPolicy? BackupPolicyOf(TaskFile file) => state.All(StoredKinds.BackupPolicies).Values
+        .FirstOrDefault(policy => IsNamed(file, policy.Namespace, policy.Settings.Repository.Secrets()));
+
+    /// <summary>The unfinished backup or restore that opens its repository with this secret.</summary>
+    public BackupRun? BackupRunOf(TaskFile file) => state.All(StoredKinds.BackupRuns).Values
+        .FirstOrDefault(run => !run.IsOver && IsNamed(file, run.Namespace, run.Settings.Repository.Secrets()));
+
+    /// <summary>The images of the specs in use, and then those that only kept revisions name.</summary>
+    public IEnumerable<UsedImage> Images() => Specs.SelectMany(use => ImagesOf(use.Spec, isForRollback: false))
+        .Concat(KeptSpecs([]).SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
+
+    /// <summary>
+    /// Garbage collection spares what these name, so that every kept revision can be rolled back to. They include
+    /// the specs in use, whose revisions never expire.
+    /// </summary>
+    /// <param name="expiring">revisions that the same transaction deletes</param>
+    public IEnumerable<ServiceSpec> KeptSpecs(IEnumerable<ServiceRevision> expiring) => state.Revisions.Values
+        .ExceptBy(expiring.Select(revision => revision.Key), revision => revision.Key).Select(kept => kept.Spec);
+
+    private static IEnumerable<UsedImage> ImagesOf(ServiceSpec spec, bool isForRollback) =>
+        spec.Template.AllImages().Select(image => new UsedImage
+        {
+            Image = image, Service = Namespaces.Qualify(spec.Namespace, spec.Name), IsForRollback = isForRollback,
+        });
+
+    /// <summary>A name always means the current version of a secret.</summary>
+    private static bool IsNamed(TaskFile file, string space, IEnumerable<string> secrets) =>
+        file is Secret { IsReplaced: false } && file.Namespace == space
+        && secrets.Contains(file.Name, StringComparer.OrdinalIgnoreCase);
+}

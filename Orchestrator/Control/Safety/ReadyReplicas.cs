@@ -1,0 +1,55 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>Counts the slots of one service that have a ready task.</summary>
+internal sealed class ReadyReplicas
+{
+    private readonly Dictionary<TaskSlot, List<ServiceTask>> _ready = [];
+
+    public ReadyReplicas(StateSnapshot state, Service service, Func<ServiceTask, bool> serves)
+    {
+        var slots = new HashSet<TaskSlot>();
+        foreach (var task in state.TasksOf(service.Id).Values)
+        {
+            if (task.Desired > TaskState.Complete && !IsDrainedMember(state, task))
+                continue;
+            slots.Add(task.Place);
+            // The status of a task on an unresponsive node may be outdated.
+            if (!serves(task) || state.Node(task.NodeId!.Value) is not { IsReady: true })
+                IsInterruptedByHold |= task.Desired <= TaskState.Complete && VolumeHolds.Interrupts(state, task);
+            else if (!_ready.TryAdd(task.Place, [task]))
+                _ready[task.Place].Add(task);
+        }
+        var replicas = service.Spec.Mode.IsPerNode ? 0 : (int)Math.Min(state.ReplicasOf(service), int.MaxValue);
+        Expected = Math.Max(replicas, slots.Count);
+    }
+
+    public int Expected { get; }
+
+    public int Unavailable => Expected - _ready.Count;
+
+    public bool IsInterruptedByHold { get; }
+
+    public IEnumerable<ServiceTask> Tasks => _ready.Values.SelectMany(slot => slot);
+
+    public bool IsReady(TaskSlot slot) => _ready.ContainsKey(slot);
+
+    public bool IsReadyWithout(TaskSlot slot, IReadOnlySet<TaskId> stopped) =>
+        _ready.TryGetValue(slot, out var tasks) && tasks.Exists(task => !stopped.Contains(task.Id));
+
+    public void Remove(ServiceTask task)
+    {
+        if (!_ready.TryGetValue(task.Place, out var tasks))
+            return;
+        tasks.RemoveAll(other => other.Id == task.Id);
+        if (tasks.Count == 0)
+            _ready.Remove(task.Place);
+    }
+
+    /// <summary>A global service wants no task on a drained node, but misses the member whose data is there.</summary>
+    private static bool IsDrainedMember(StateSnapshot state, ServiceTask task) => task.OnlyNode is { } node
+        && state.Node(node) is { Spec.Availability: Availability.Drain }
+        && AvailabilityGate.HasBudget(state, task) && VolumeFailover.IsPinned(state, task);
+}

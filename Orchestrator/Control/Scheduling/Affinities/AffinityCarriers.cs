@@ -1,0 +1,108 @@
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Scheduling;
+
+namespace Orchestrator.Control.Scheduling.Affinities;
+
+/// <summary>
+/// Where a spec says what it wants beside Swarm mode's own fields: our labels, and classic Swarm's labels and
+/// environment entries. Labels hold JSON arrays of texts.
+/// </summary>
+public static class AffinityCarriers
+{
+    private const string ClassicAffinities = "com.docker.swarm.affinities";
+    private const string ClassicConstraints = "com.docker.swarm.constraints";
+    private const string ClassicWhitelists = "com.docker.swarm.whitelists";
+    private const string WhitelistEntry = "whitelist:";
+    private const string AffinityEntry = "affinity:";
+    private const string ConstraintEntry = "constraint:";
+
+    private static readonly ConditionalWeakTable<ServiceSpec, ParsedAffinities> Known = [];
+
+    /// <summary>
+    /// The labels that carry expressions, of those that the spec has, and are no JSON array of texts.
+    /// </summary>
+    public static IEnumerable<string> Malformed(ServiceSpec spec) =>
+        from name in new[] { ServiceOptions.Affinities.Label, ClassicAffinities, ClassicConstraints, ClassicWhitelists }
+        from labels in new[] { spec.Labels, spec.Template.Container.Labels }
+        where labels.TryGetValue(name, out var text) && OptionTypes.JsonList.Parse(text).Expected is not null
+        select name;
+
+    /// <summary>As they were written, in the order of the carriers; what is no list counts as one expression.</summary>
+    public static ImmutableArray<string> AffinitiesOf(ServiceSpec spec) =>
+        [
+            .. OfLabels(spec, ServiceOptions.Affinities.Label), .. OfLabels(spec, ClassicAffinities),
+            .. OfEntries(spec, AffinityEntry),
+        ];
+
+    /// <summary>Constraints that classic Swarm's labels and environment entries carry.</summary>
+    public static ImmutableArray<string> ConstraintsOf(ServiceSpec spec) =>
+        HasLabel(spec, ClassicConstraints) || HasEntry(spec, ConstraintEntry) || HasLabel(spec, ClassicWhitelists)
+            || HasEntry(spec, WhitelistEntry)
+            ?
+            [
+                .. OfLabels(spec, ClassicConstraints), .. OfEntries(spec, ConstraintEntry),
+                .. OfLabels(spec, ClassicWhitelists).Concat(OfEntries(spec, WhitelistEntry)).Select(OfWhitelist),
+            ]
+            : [];
+
+    /// <summary>
+    /// <c>node==a|b</c>: the exact names of the only nodes that are allowed, whatever the key and the operator say.
+    /// </summary>
+    private static string OfWhitelist(string text)
+    {
+        var equal = text.IndexOf("==", StringComparison.Ordinal);
+        var at = equal >= 0 ? equal : text.IndexOf("!=", StringComparison.Ordinal);
+        var names = at < 0 ? "" : text[(at + 2)..].Trim();
+        var soft = names.StartsWith('~') ? "~" : "";
+        names = names[soft.Length..];
+        return names.Length == 0
+            ? text // no whitelist: refused as what it says
+            : $"node=={soft}/^({string.Join('|', names.Split('|').Select(Regex.Escape))})$/";
+    }
+
+    internal static bool HasAffinities(ServiceSpec spec) =>
+        ServiceOptions.Affinities.IsSet(spec) || HasLabel(spec, ClassicAffinities) || HasEntry(spec, AffinityEntry);
+
+    internal static ParsedAffinities Parsed(ServiceSpec spec) =>
+        HasAffinities(spec)
+            ? Known.GetValue(spec, ParsedAffinities.Of)
+            : ParsedAffinities.None;
+
+    private static bool HasLabel(ServiceSpec spec, string name) =>
+        spec.Labels.ContainsKey(name) || spec.Template.Container.Labels.ContainsKey(name);
+
+    private static bool HasEntry(ServiceSpec spec, string prefix)
+    {
+        foreach (var entry in spec.Template.Container.Env)
+            if (entry.StartsWith(prefix, StringComparison.Ordinal))
+                return true;
+        return false;
+    }
+
+    private static IEnumerable<string> OfLabels(ServiceSpec spec, string name) =>
+        from labels in new[] { spec.Labels, spec.Template.Container.Labels }
+        where labels.ContainsKey(name)
+        from text in OptionTypes.JsonList.Parse(labels[name]).Value
+        select text;
+
+    private static IEnumerable<string> OfEntries(ServiceSpec spec, string prefix) =>
+        from entry in spec.Template.Container.Env
+        where entry.StartsWith(prefix, StringComparison.Ordinal)
+        select entry[prefix.Length..];
+}
+
+/// <summary>The affinities of a spec, taken apart once for as long as it lives.</summary>
+/// <param name="HasUnreadable">one of them does not parse: no node meets it</param>
+internal sealed record ParsedAffinities(ImmutableArray<Affinity> All, bool HasUnreadable)
+{
+    public static ParsedAffinities None { get; } = new([], false);
+
+    public static ParsedAffinities Of(ServiceSpec spec)
+    {
+        var all = AffinityCarriers.AffinitiesOf(spec)
+            .Select(text => Affinity.TryParse(text, out var affinity, out _) ? affinity : null).ToArray();
+        return all.Length == 0 ? None : new([.. all.OfType<Affinity>()], all.Contains(null));
+    }
+}

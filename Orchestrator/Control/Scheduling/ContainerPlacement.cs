@@ -1,0 +1,43 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+
+namespace Orchestrator.Control.Scheduling;
+
+/// <summary>Chooses the node of one standalone container, with the filters and strategies of tasks. Pure.</summary>
+/// <param name="Node">null when none fits</param>
+/// <param name="Refusals">for each node that does not fit, its name and the first reason</param>
+public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refusals)
+{
+    /// <param name="objection">a reason against a node that the cluster state does not show; null for none</param>
+    /// <param name="preferred">wins among the nodes that satisfy the most soft constraints and affinities</param>
+    /// <param name="seed">unique for each container; the strategy random draws from it</param>
+    public static ContainerPlacement Choose(
+        StateSnapshot state, ServiceSpec spec, Func<Node, string?> objection, NodeId? preferred, string seed,
+        UsageSnapshot? usage = null)
+    {
+        var (table, addresses) = (new CandidateTable(state, usage), new TaskAddresses());
+        addresses.Begin(state);
+        RetainedResources.AddTo(table, state);
+        var request = new SchedulingRequest(new ServiceId(seed), 0, spec, state);
+        var group = new SpecialNodes(request, table, new Neighbours(state, table), new RunNetworks(state, addresses));
+        var (fitting, refusals) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());
+        foreach (var candidate in table.All)
+            if ((objection(candidate.Node)
+                ?? NodeFilters.All.FirstRefusal(group, candidate)?.Detail(group, candidate).What) is { } reason)
+                refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
+            else
+                fitting.Add(candidate);
+        refusals.Sort(StringComparer.Ordinal);
+        var best = fitting.OrderBy(candidate => group.RankOf(candidate).Unmet)
+            .ThenBy(candidate => candidate.Node.Id != preferred)
+            .ThenBy(candidate =>
+                request.Strategy == SchedulingStrategy.Random ? StableHash.Of(seed + candidate.Node.Key, 0) : 0)
+            .ThenBy(group.RankOf)
+            .FirstOrDefault();
+        return new(best?.Node, refusals.ToImmutable());
+    }
+
+    public static bool MeetsConstraints(Node node, ServiceSpec spec) =>
+        ParsedConstraints.Of(spec).Hard.All(constraint => constraint?.Holds(node) == true);
+}

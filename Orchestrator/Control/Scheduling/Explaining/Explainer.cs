@@ -1,0 +1,116 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Scheduling.Loads;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+
+namespace Orchestrator.Control.Scheduling.Explaining;
+
+/// <summary>
+/// Says what the scheduler would do with a task, and why, by the very filters and ranks that it decides with. It looks
+/// at every node. Pure; for one thread.
+/// </summary>
+public sealed class Explainer
+{
+    private readonly StateSnapshot _state;
+    private readonly CandidateTable _table;
+    private readonly SchedulingRun _run;
+
+    /// <param name="now">failures of tasks are counted back from here</param>
+    public Explainer(StateSnapshot state, DateTimeOffset now, UsageSnapshot? usage = null)
+    {
+        state = state.Unscoped; // all namespaces compete for the nodes
+        (_state, _table) = (state, new CandidateTable(state, usage));
+        var networks = new RunNetworks(state, new TaskAddresses(state));
+        _run = new SchedulingRun(state, networks, new NodePools(_table), now, seed: 0);
+    }
+
+    /// <summary>Of the next task of this revision.</summary>
+    /// <param name="task">whose volumes count; by default the revision's first waiting task</param>
+    public Explanation Explain(ServiceRevision revision, ServiceTask? task = null)
+    {
+        var group = StandingOf(revision, task);
+        var fitting = new List<Candidate>();
+        var refusing = new Dictionary<NodeFilter, List<Candidate>>();
+        foreach (var candidate in _table.All)
+            if (NodeFilters.All.FirstRefusal(group, candidate) is not { } filter)
+                fitting.Add(candidate);
+            else if (refusing.TryGetValue(filter, out var others))
+                others.Add(candidate);
+            else
+                refusing.Add(filter, [candidate]);
+        var counts = refusing.ToDictionary(pair => pair.Key, pair => pair.Value.Count);
+        var ordered = FittingOrder.Of(group, fitting);
+        return new Explanation
+        {
+            Strategy = group.Request.Strategy,
+            SpreadOver = [.. group.Request.Branches.Select(attribute => attribute.Key)],
+            TaskUsage = group.Request.Demand is { IsMeasured: true, Expected: var used }
+                ? new((double)used.Cpu / LoadVector.Core, used.Memory, used.In, used.Out)
+                : null,
+            Nodes = _table.Count,
+            Fitting = ordered.Count,
+            Alike = AlikeOf(group, ordered),
+            Best = [.. ordered.Take(Explanation.MostFitting)
+                .Select(node => new FittingNode(node.Candidate.Node, node.ScoreIn(group)))],
+            Refusals = [.. RefusalReason.MostFirst(counts)
+                .Select(count => RefusalsOf(group, count.Key, refusing[count.Key]))],
+            Reason = ordered.Count > 0 ? ""
+                : group.Data.Required.IsEmpty ? RefusalReason.Of(group, counts).Text
+                : group.Data.Refusal(group, _table).Text,
+        };
+    }
+
+    /// <summary>Whether this node takes the next task of this revision.</summary>
+    public NodeVerdict VerdictOf(ServiceRevision revision, Node node, ServiceTask? task = null)
+    {
+        var group = StandingOf(revision, task);
+        var candidate = _table.Find(node.Key)!;
+        if (NodeFilters.All.FirstRefusal(group, candidate) is { } filter)
+            return RefusalOf(group, filter, candidate);
+        return new FittingNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
+    }
+
+    /// <summary>
+    /// Whether the task's own node would take it again, were it not there yet; null where it has none.
+    /// </summary>
+    public static NodeVerdict? VerdictOf(
+        StateSnapshot state, ServiceTask task, DateTimeOffset now, UsageSnapshot? usage = null)
+    {
+        if (task.NodeId is not { } id || state.Node(id) is not { } node
+            || state.Revision(task.ServiceId, task.Revision) is not { } revision)
+            return null;
+        var without = StateStore.After(state, Transaction.Of(Change.Delete(task)), out _);
+        return without is null ? null : new Explainer(without, now, usage).VerdictOf(revision, node, task);
+    }
+
+    private SpecialNodes StandingOf(ServiceRevision revision, ServiceTask? task)
+    {
+        _run.Retained.LendTo(revision.ServiceId, static _ => true);
+        var group = _run.StandingOf(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
+        if (!revision.Spec.Template.HasMounts())
+            return group;
+        task ??= _state.TasksOf(revision.ServiceId).Values
+            .Where(one => one.Revision == revision.Number && _state.IsUnplaced(one)).MinBy(one => one.Slot)
+            ?? new ServiceTask { Id = default, ServiceId = revision.ServiceId, Revision = revision.Number, Slot = 1 };
+        if (!revision.Spec.Mode.IsPerNode || task.OnlyNode is not null)
+            group.Data = _run.Volumes.Locate(task);
+        return group;
+    }
+
+    private static int AlikeOf(SpecialNodes group, List<FittingCandidate> ordered)
+    {
+        if (group.Request.Strategy != SchedulingStrategy.Random)
+            return Math.Min(1, ordered.Count);
+        return ordered.TakeWhile(node => node.Rank.Unmet == ordered[0].Rank.Unmet).Count();
+    }
+
+    private static FilterRefusals RefusalsOf(SpecialNodes group, NodeFilter filter, List<Candidate> nodes) => new(
+        filter.Name, nodes.Count, filter.Explain(group, nodes.Count), RefusalReason.InWords(filter.Wakes),
+        [.. nodes.Take(Explanation.MostRefusals).Select(node => RefusalOf(group, filter, node))]);
+
+    private static RefusingNode RefusalOf(SpecialNodes group, NodeFilter filter, Candidate candidate)
+    {
+        var detail = filter.Detail(group, candidate);
+        return new RefusingNode(candidate.Node, filter.Name, detail.What, detail.Remedy);
+    }
+}

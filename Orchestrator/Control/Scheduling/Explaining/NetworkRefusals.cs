@@ -1,0 +1,48 @@
+using Orchestrator.Control.Networks;
+
+namespace Orchestrator.Control.Scheduling.Explaining;
+
+/// <summary>Why tasks cannot join their networks, or publish their ports; each asked only when it is so.</summary>
+internal static class NetworkRefusals
+{
+    public static RefusalDetail LostNetwork(SpecialNodes group) => new(
+        $"required network {group.Request.LostNetwork} was removed", "attach the service to another network");
+
+    public static RefusalDetail Encryption(SpecialNodes group) => new(
+        $"network {group.Request.EncryptedNetwork!.Spec.Name} is encrypted, and "
+            + OpenNodes.Describe(group.Networks.Open),
+        OpenNodes.Remedy);
+
+    public static RefusalDetail Addresses(SpecialNodes group)
+    {
+        var full = group.Networks.FirstFull(group.Request.Networks)!;
+        return new(
+            $"all {AddressSpace.Of(full).Count} addresses of network {full.Spec.Name} "
+                + $"({string.Join(", ", Subnets.Of(full))}) are in use",
+            $"stop unneeded tasks on the network, or {group.Networks.RemedyFor(full)}");
+    }
+
+    public static RefusalDetail PublishedPort(SpecialNodes group)
+    {
+        var port = group.Request.Ports.First(port =>
+            group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service);
+        var name = Namespaces.Describe(group.Request.Spec.Namespace, group.Networks.PublisherOf(port)!);
+        return new(
+            $"port {port.Number}/{RefusalDetails.ProtocolOf(port.Protocol)} is published on every node by {name}",
+            $"publish another port, or remove the port from {name}");
+    }
+
+    public static RefusalDetail Node(Node node) => node switch
+    {
+        { Description: { Networking: null, DaemonVersion: var version } } => new(
+            $"the node's swarmnet version{(version.Length > 0 ? $" ({version})" : "")} does not support networks",
+            "upgrade swarmnet on the node"),
+        { Description.Networking.Error: { Length: > 0 } error } => new(
+            $"networking is unavailable on the node: {error}", "run swarmnet doctor on the node"),
+        { Number: > 0 } => new(
+            "the node's swarmnet version does not support networks with several subnets",
+            "upgrade swarmnet on the node"),
+        _ => new("the node has no overlay node number yet",
+            $"wait for the node to connect; at most {Defaults.MostNodeNumbers} nodes can have a number"),
+    };
+}

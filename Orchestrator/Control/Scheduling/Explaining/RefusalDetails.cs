@@ -1,0 +1,173 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Scheduling;
+
+namespace Orchestrator.Control.Scheduling.Explaining;
+
+/// <summary>Why one node is refused.</summary>
+/// <param name="What">what was asked for, and what the node has</param>
+/// <param name="Remedy">what would make it fit, a command where there is one</param>
+internal readonly record struct RefusalDetail(string What, string Remedy)
+{
+    public override string ToString() => $"{What}: {Remedy}";
+}
+
+/// <summary>One for each filter; asked only of nodes that the filter refuses.</summary>
+internal static class RefusalDetails
+{
+    private const string NodeLabels = "node.labels.";
+
+    public static RefusalDetail NotReady(Candidate candidate)
+    {
+        var (node, status) = (candidate.Node, candidate.Node.Status);
+        if (status.State != NodeState.Ready)
+            return new(
+                $"the node {(status.State == NodeState.Down ? "is down" : "has not sent a heartbeat")}"
+                    + (status.Message.Length > 0 ? $": {status.Message}" : ""),
+                "start the node's daemon, or run swarmnet doctor on the node");
+        if (node.Spec.Availability != Availability.Active)
+            return new(
+                $"the node's availability is {(node.Spec.Availability == Availability.Drain ? "drain" : "pause")}",
+                $"swarmnet node update --availability active {NameOf(node)}");
+        return new($"the node's runtime cannot start tasks: {node.Description.RuntimeError}",
+            "repair the runtime on the node; see swarmnet doctor");
+    }
+
+    public static RefusalDetail DiskFull(Candidate candidate) => new(
+        $"the node's disk is full: {candidate.Node.Description.EngineLabels[LabelNames.DiskFull]}",
+        $"free disk space on the node, for example with swarmnet image prune --node {NameOf(candidate.Node)}");
+
+    public static RefusalDetail PushedImages(Candidate candidate) => candidate.Node.Description.RunsImages
+        ? Version(candidate, "pushed images")
+        : new("the node runs tasks as processes, not from images", "use a node with a Docker engine");
+
+    public static RefusalDetail Resources(SpecialNodes group, Candidate candidate) =>
+        ResourceShortage.Of(group.Request, candidate);
+
+    public static RefusalDetail Constraints(SpecialNodes group, Candidate candidate)
+    {
+        var node = candidate.Node;
+        if (group.Request.Constraints.FirstOrDefault(each => each?.Holds(node) != true) is not { } unmet)
+            return new("a constraint is not a valid expression", "correct the constraint");
+        var has = unmet.ValueOn(node) is { } value ? $"the node has {value}" : "the node has no value";
+        return new($"requires {unmet.Text}, {has}", RemedyOf(unmet, node));
+    }
+
+    public static RefusalDetail PullPolicy(Candidate candidate) => new(
+        $"the node's swarmnet version{VersionOf(candidate)} does not support the label {ServiceOptions.Pull.Label}",
+        $"upgrade swarmnet on the node, or remove the label: --label-rm {ServiceOptions.Pull.Label}");
+
+    public static RefusalDetail Files(Candidate candidate) => new(
+        $"the service uses secrets or configs, but swarmnet{VersionOf(candidate)} on the node cannot provide them",
+        "upgrade swarmnet on the node; the host also needs an in-memory file system (tmpfs) at /run or /dev/shm");
+
+    public static RefusalDetail Conditions(Candidate candidate) => new(
+        $"the node's swarmnet version{VersionOf(candidate)} does not support conditions in the service's templates",
+        "upgrade swarmnet on the node, or write the template without {{if}}");
+
+    public static RefusalDetail Version(Candidate candidate, string feature) => new(
+        $"the node's swarmnet version{VersionOf(candidate)} does not support {feature}",
+        "upgrade swarmnet on the node");
+
+    private static string VersionOf(Candidate candidate) =>
+        candidate.Node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
+
+    public static RefusalDetail Dependencies(SpecialNodes group, Candidate candidate)
+    {
+        var missing = group.UnmetDependency(candidate);
+        var name = missing.Dependency.Service;
+        var asked = $"requires the {missing.Dependency.What} of {name}";
+        if (missing.Service is null)
+            return new($"{asked}, but no such service exists", "create the service, or specify another one");
+        var explain = $"swarmnet explain service {name}{Namespaces.Flag(group.Request.Spec.Namespace)}";
+        return missing.On(candidate).Count == 0
+            ? new($"{asked}, which has no task on the node",
+                $"run {name} on the node too: {explain}")
+            : new($"{asked}, whose tasks on the node are each already shared with {missing.MostSharers} of this "
+                    + $"service's tasks; more tasks of {name} are pending",
+                $"see why those tasks are pending: {explain}");
+    }
+
+    public static RefusalDetail Affinities(SpecialNodes group, Candidate candidate)
+    {
+        if (group.UnmetAffinity(candidate) is not { } unmet)
+            return new("an affinity is not a valid expression", "correct the affinity");
+        var place = unmet.Topology is { } topology
+            ? $"in the node's {topology.Key} ({topology.ValueOf(candidate.Node) ?? "not set"})"
+            : "on the node";
+        return unmet.IsNegative
+            ? new($"requires {unmet.Text}, found a conflict {place}",
+                "move the conflicting task or image, or remove the affinity")
+            : new($"requires {unmet.Text}, found no match {place}",
+                "place a matching task or image there, or remove the affinity");
+    }
+
+    public static RefusalDetail Platform(SpecialNodes group, Candidate candidate)
+    {
+        var has = candidate.Node.Description.Platform;
+        var asked = string.Join(" or ", group.Request.Platforms.Select(wanted => $"{wanted.Os}/{wanted.Architecture}"));
+        return new($"requires {asked}, the node is {has.Os}/{has.Architecture}",
+            "use an image for the node's platform, or another node");
+    }
+
+    public static RefusalDetail Plugins(SpecialNodes group, Candidate candidate)
+    {
+        var has = candidate.Node.Description.Plugins;
+        var missing = group.Request.Plugins.First(wanted => !NeededPlugins.IsThere(wanted, has));
+        return new($"requires plugin {missing}, which the node lacks", "install the plugin on the node");
+    }
+
+    public static RefusalDetail Ports(SpecialNodes group, Candidate candidate)
+    {
+        var end = $"stop the conflicting task: swarmnet node ps {NameOf(candidate.Node)}";
+        foreach (var port in group.Request.Ports)
+            if (!candidate.Usage.IsFree(port))
+                return new($"requires port {port.Number}/{ProtocolOf(port.Protocol)}, which is in use",
+                    $"publish another port, or {end}");
+        var range = group.Request.PortRanges[0];
+        return new(
+            $"requires a port in {range.Published}-{range.PublishedEnd}/{ProtocolOf(range.Protocol)}, all are in use",
+            $"publish a larger range, or {end}");
+    }
+
+    public static RefusalDetail Replicas(SpecialNodes group, Candidate candidate) => new(
+        $"the replica limit per node is {group.Request.MaxReplicasPerNode}, the node has {group.TasksOn(candidate)}",
+        "raise --replicas-max-per-node, or use another node");
+
+    public static RefusalDetail Slots(Candidate candidate) => new(
+        $"the node's task limit is {candidate.Slots}, the node has {candidate.Usage.Tasks}",
+        $"swarmnet node update --label-add {LabelNames.Slots}={candidate.Usage.Tasks + 1} "
+            + NameOf(candidate.Node));
+
+    /// <summary>As the commands take it.</summary>
+    public static string NameOf(Node node) => node switch
+    {
+        { Spec.Name: { Length: > 0 } name } => name,
+        { Description.Hostname: { Length: > 0 } host } => host,
+        _ => node.Id.Value,
+    };
+
+    private static string RemedyOf(Constraint constraint, Node node)
+    {
+        var asked = constraint.Expression;
+        var isLabel = asked.Key.StartsWith(NodeLabels, StringComparison.OrdinalIgnoreCase);
+        var label = isLabel ? asked.Key[NodeLabels.Length..] : "";
+        return asked switch
+        {
+            { Operator: ExpressionOperator.AnyOf, Values: [{ Text: var value }, ..] }
+                when isLabel && ValuePattern.IsPlain(value) =>
+                $"swarmnet node update --label-add {label}={value} {NameOf(node)}",
+            { Operator: ExpressionOperator.NoneOf or ExpressionOperator.Absent } when isLabel =>
+                $"swarmnet node update --label-rm {label} {NameOf(node)}",
+            _ when isLabel => $"change the node's label {label}, or change the constraint",
+            _ => "change the constraint, or use another node",
+        };
+    }
+
+    public static string ProtocolOf(PortProtocol protocol) => protocol switch
+    {
+        PortProtocol.Tcp => "tcp",
+        PortProtocol.Udp => "udp",
+        PortProtocol.Sctp => "sctp",
+    };
+}

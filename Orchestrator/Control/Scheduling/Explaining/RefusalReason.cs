@@ -1,0 +1,68 @@
+namespace Orchestrator.Control.Scheduling.Explaining;
+
+/// <summary>Why a task fits nowhere, in one line, and when it is tried again.</summary>
+internal sealed record RefusalReason(string Text, WakeEvents Wakes)
+{
+    private static readonly (WakeEvents Event, string Verb)[] OfTasks =
+        [(WakeEvents.TaskEnds, "ends"), (WakeEvents.TaskPlaced, "is placed")];
+
+    private static readonly (WakeEvents Event, string Verb)[] OfNodes =
+    [
+        (WakeEvents.NodeReady, "becomes ready"), (WakeEvents.Capacity, "gains capacity"),
+        (WakeEvents.NodeLabels, "changes its labels or attributes"),
+        (WakeEvents.NodeContent, "gets an image or a plugin"),
+        (WakeEvents.NodeNetworks, "is ready for networks"), (WakeEvents.Volumes, "gets the volume"),
+    ];
+
+    /// <summary>Counts the nodes by the first filter that refused them, most first.</summary>
+    public static RefusalReason Of(SpecialNodes group, CandidateTable table)
+    {
+        var counts = new Dictionary<NodeFilter, int>();
+        foreach (var candidate in table.All)
+            if (NodeFilters.All.FirstRefusal(group, candidate) is { } filter)
+                counts[filter] = counts.GetValueOrDefault(filter) + 1;
+        return Of(group, counts);
+    }
+
+    /// <param name="counts">refused nodes; none: there are no nodes</param>
+    public static RefusalReason Of(SpecialNodes group, IReadOnlyDictionary<NodeFilter, int> counts)
+    {
+        if (counts.Count == 0)
+            return new("no suitable node (the cluster has no nodes); retried when a node joins", WakeEvents.All);
+        var reasons = MostFirst(counts).Select(count => count.Key.Explain(group, count.Value));
+        var wakes = counts.Keys.Aggregate(WakeEvents.None, (all, filter) => all | filter.Wakes);
+        var again = wakes == WakeEvents.None ? "" : $"; retried when {InWords(wakes)}";
+        return new($"no suitable node ({string.Join("; ", reasons)}){again}", wakes);
+    }
+
+    /// <summary>Of a task that has no other node to go to.</summary>
+    /// <param name="node">null: it is gone</param>
+    public static RefusalReason OnItsNode(SpecialNodes group, Candidate? node)
+    {
+        if (node is null)
+            return new("the task's node was removed", WakeEvents.NodeReady);
+        var filter = NodeFilters.All.FirstRefusal(group, node)!;
+        var again = filter.Wakes == WakeEvents.None ? "" : $"; retried when {InWords(filter.Wakes)}";
+        return new(
+            $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).What}){again}",
+            filter.Wakes);
+    }
+
+    public static IEnumerable<KeyValuePair<NodeFilter, int>> MostFirst(IReadOnlyDictionary<NodeFilter, int> counts) =>
+        counts.OrderByDescending(count => count.Value).ThenBy(count => count.Key.Name, StringComparer.Ordinal);
+
+    /// <summary><c>a task ends, or a node gets more room</c></summary>
+    public static string InWords(WakeEvents wakes) => string.Join(", or ",
+        new[] { Sentence("a task", OfTasks, wakes), Sentence("a node", OfNodes, wakes) }.OfType<string>());
+
+    private static string? Sentence(string subject, (WakeEvents Event, string Verb)[] verbs, WakeEvents wakes)
+    {
+        string[] those = [.. verbs.Where(verb => wakes.HasFlag(verb.Event)).Select(verb => verb.Verb)];
+        return those.Length switch
+        {
+            0 => null,
+            1 => $"{subject} {those[0]}",
+            _ => $"{subject} {string.Join(", ", those[..^1])} or {those[^1]}",
+        };
+    }
+}

@@ -1,0 +1,167 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Scheduling.Loads;
+
+/// <summary>
+/// Maintains the <see cref="NodeLoad"/> of a table's nodes. It does no work until a run ranks by usage. Every value
+/// derives from the state and the snapshot, so a task that was never stored or has ended leaves no load behind.
+/// </summary>
+internal sealed class NodeLoads(CandidateTable table)
+{
+    private StateSnapshot _state = StateSnapshot.Empty;
+    private UsageSnapshot _usage = UsageSnapshot.Empty;
+
+    // The inputs of the last refresh, and values derived from them.
+    private UsageSnapshot? _read;
+    private ResourceWeights? _weights;
+    private SortedMap<StandaloneContainer>? _standalones;
+    private ILookup<NodeId, StandaloneContainer>? _containers;
+    private TaskDemands _demands = new(UsageSnapshot.Empty.Typical, default);
+    private (double Cpu, double Memory, long Network)? _background;
+    private LoadVector _smallest;
+
+    /// <summary>The loads are current, and each further placement of this run must be added.</summary>
+    public bool IsActive { get; private set; }
+
+    /// <summary>
+    /// The indexes of nodes whose load changed between runs. It is separate from the table's journal, so that the pools
+    /// of other strategies need not read it.
+    /// </summary>
+    public List<int> Changes { get; } = [];
+
+    /// <summary>Rises when <see cref="Changes"/> starts again: any load may have changed.</summary>
+    public int Epoch { get; private set; }
+
+    public void BeginRun(StateSnapshot state, UsageSnapshot? usage) =>
+        (_state, _usage, IsActive) = (state.Unscoped, usage ?? UsageSnapshot.Empty, false);
+
+    /// <param name="placed">the earlier placements of this run</param>
+    public void Activate(RunPlacements placed)
+    {
+        if (IsActive)
+            return;
+        Refresh();
+        IsActive = true;
+        for (var at = 0; at < placed.Count; at++)
+        {
+            var (task, node) = placed[at];
+            table[node].Load!.Used += ExpectedOf(task);
+            Changes.Add(node);
+        }
+    }
+
+    public TaskDemand DemandOf(SchedulingRequest request) => _demands.Of(request);
+
+    public LoadVector ExpectedOf(ServiceTask task) =>
+        _demands.Measured(task.ServiceId) ?? _demands.Assumed(_state.SpecOf(task).Template);
+
+    /// <summary>Null if the task is not in its node's latest report.</summary>
+    public LoadVector? SampleOf(ServiceTask task) => _usage.Of(task) is { } sample ? LoadVector.Of(sample.Rates) : null;
+
+    public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used +=
+        request.Demand?.Expected ?? _demands.Measured(request.Service) ?? _demands.Assumed(request.Spec.Template);
+
+    private void Refresh()
+    {
+        var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
+        var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _read), weights != _weights);
+        if (hasNewWeights || Changes.Count > 4 * table.Count)
+        {
+            Changes.Clear();
+            Epoch++;
+        }
+        var changed = FollowNodes(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
+        var affectsAll = FollowDemands(hasNewNodes);
+        (_read, _weights) = (_usage, weights);
+        var hasNewBackground = isNewSnapshot || hasNewNodes;
+        if (hasNewBackground)
+            _background = null;
+        foreach (var node in table.All)
+        {
+            var load = node.Load!;
+            if (affectsAll || changed[node.Index] || (hasNewBackground && load.Reading.Sample is null))
+                load.Stored = Predict(node);
+            if (load.Used != load.Stored)
+                Changes.Add(node.Index);
+            load.Used = load.Stored;
+        }
+    }
+
+    /// <returns>whether the estimates for tasks or the standalone containers have changed</returns>
+    private bool FollowDemands(bool hasNewNodes)
+    {
+        var smallest = hasNewNodes
+            ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
+            : _smallest;
+        var hasNewDemands = smallest != _smallest || !ReferenceEquals(_usage.Typical, _read?.Typical);
+        if (hasNewDemands)
+            (_smallest, _demands) = (smallest, new TaskDemands(_usage.Typical, smallest));
+        if (ReferenceEquals(_state.Standalones, _standalones))
+            return hasNewDemands;
+        _standalones = _state.Standalones;
+        _containers = _standalones.IsEmpty
+            ? null
+            : _standalones.Values.Where(one => one.IsActive).ToLookup(one => one.NodeId);
+        return true;
+    }
+
+    /// <returns>for each node, whether its reading has changed</returns>
+    private bool[] FollowNodes(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
+    {
+        var changed = new bool[table.Count];
+        hasNewNodes = false;
+        using var byNode = _state.ByNode.GetEnumerator();
+        var hasTasks = byNode.MoveNext();
+        foreach (var node in table.All)
+        {
+            var order = 1;
+            while (hasTasks && (order = string.CompareOrdinal(byNode.Current.Key, node.Node.Key)) < 0)
+                hasTasks = byNode.MoveNext();
+            var tasks = order == 0 ? byNode.Current.Value : SortedMap<ServiceTask>.Empty;
+            hasTasks = order == 0 ? byNode.MoveNext() : hasTasks;
+            var isNew = node.Load is null || hasNewWeights;
+            var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
+            var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Reading.Sample;
+            changed[node.Index] = load.Reading.Follow(sample, tasks);
+            hasNewNodes |= isNew;
+        }
+        return changed;
+    }
+
+    private LoadVector Predict(Candidate node)
+    {
+        var reading = node.Load!.Reading;
+        var used = reading.Predict(_demands, _state);
+        if (reading.Sample is null)
+            used += BackgroundOf(node.Load.Capacity);
+        if (_containers is null)
+            return used;
+        foreach (var container in _containers[node.Node.Id])
+            if (reading.Sample is null || container.Meta.CreatedAt > reading.Sample.At - NodeReading.WarmUp)
+                used += _demands.Assumed(container.Reservations);
+        return used;
+    }
+
+    /// <summary>A node without samples is assumed to be as busy apart from its tasks as the median node.</summary>
+    private LoadVector BackgroundOf(LoadVector capacity)
+    {
+        var (cpu, memory, network) = _background ??= MedianBackground();
+        return new((long)(cpu * capacity.Cpu), (long)(memory * capacity.Memory), network, network);
+    }
+
+    private (double Cpu, double Memory, long Network) MedianBackground()
+    {
+        NodeLoad[] sampled =
+            [.. table.All.ToArray().Select(node => node.Load!).Where(load => load.Reading.Sample is not null)];
+        return (
+            Median(load => (double)load.Reading.Background.Cpu / load.Capacity.Cpu),
+            Median(load => (double)load.Reading.Background.Memory / load.Capacity.Memory),
+            (long)Median(load => load.Reading.Background.Network));
+
+        double Median(Func<NodeLoad, double> value) =>
+            sampled.Select(value).Order().ElementAtOrDefault((sampled.Length - 1) / 2);
+    }
+}

@@ -1,0 +1,212 @@
+using System.Runtime.InteropServices;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Scheduling.Loads;
+
+/// <summary>A node's latest sample, compared with the tasks that the node has now.</summary>
+/// <remarks>It is incremental: reading all tasks of each changed node costs more than the placements.</remarks>
+internal sealed class NodeReading
+{
+    /// <summary>A task that has run for less may still be ramping up, and a smoothed value lags behind it.</summary>
+    public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(30);
+
+    /// <summary>The tasks that the sample does not fully reflect, in the order of their ids.</summary>
+    private readonly List<NewTask> _newTasks = [];
+
+    private SortedMap<ServiceTask>? _tasks;
+    private NodeSample? _given;
+    private int _warmTasks;
+
+    /// <summary>In ticks: a task that has run since then is fully in the sample.</summary>
+    private long _warmSince = long.MinValue;
+    private LoadVector _measured;
+    private LoadVector? _background;
+
+    /// <summary>Null if the host's usage is unknown.</summary>
+    public NodeSample? Sample { get; private set; }
+
+    /// <summary>The part of the host's usage that belongs to no task. Requires a sample.</summary>
+    public LoadVector Background => _background ??= Sample!.Report.Tasks.Aggregate(
+        LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!), (rest, task) => rest - LoadVector.Of(task.Rates));
+
+    /// <summary>How far the prediction or the latest sample lies below the usage that counts.</summary>
+    public LoadVector Below { get; private set; }
+
+    /// <summary>How far the prediction or the latest sample lies above the usage that counts.</summary>
+    public LoadVector Above { get; private set; }
+
+    /// <summary>The part of the last prediction that is assumed for services without samples.</summary>
+    public LoadVector Guessed { get; private set; }
+
+    public static bool HasRunSince(ServiceTask task, DateTimeOffset time) => StartOf(task) <= time.UtcTicks;
+
+    /// <returns>whether anything has changed</returns>
+    public bool Follow(NodeSample? sample, SortedMap<ServiceTask> tasks)
+    {
+        var isNewSample = !ReferenceEquals(sample, _given);
+        if (!isNewSample && ReferenceEquals(tasks, _tasks))
+            return false;
+        var before = _warmSince;
+        if (isNewSample)
+        {
+            (_given, Sample, _background) = (sample, sample?.Predicted is null ? null : sample, null);
+            _warmSince = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
+        }
+        // Under a later sample, warm tasks stay warm.
+        var isFollowed = _tasks is not null && _warmSince >= before
+            && (ReferenceEquals(_tasks, tasks) || TryFollow(_tasks, tasks, isNewSample));
+        _tasks = tasks;
+        if (!isFollowed)
+            Scan(tasks);
+        else if (isNewSample)
+            RemoveWarmTasks();
+        else
+            return true;
+        Read(tasks);
+        return true;
+    }
+
+    /// <summary>The host's usage, without ended tasks, and with the expected usage of new ones.</summary>
+    /// <param name="demands">the estimates of the present snapshot; a task's estimate is kept until they change</param>
+    public LoadVector Predict(TaskDemands demands, StateSnapshot state)
+    {
+        var (used, guessed) = (_measured, default(LoadVector));
+        foreach (ref var one in CollectionsMarshal.AsSpan(_newTasks))
+        {
+            if (one.Demands != demands)
+            {
+                var measured = demands.Measured(one.Service);
+                (one.Demands, one.IsMeasured) = (demands, measured is not null);
+                one.Expected = measured ?? demands.Assumed(one.Template ??= state.SpecOf(one.Task).Template);
+            }
+            var missing = one.Expected - one.Sampled;
+            used += missing;
+            if (!one.IsMeasured)
+                guessed += missing;
+        }
+        Guessed = Sample is null ? default : guessed;
+        return used;
+    }
+
+    /// <summary>In ticks. Older leaders did not record <see cref="ServiceTask.RunningSince"/>.</summary>
+    private static long StartOf(ServiceTask task) =>
+        task.Status.State == TaskState.Running ? (task.RunningSince ?? task.Status.Timestamp).UtcTicks : long.MaxValue;
+
+    private bool IsWarm(ServiceTask task) => StartOf(task) <= _warmSince;
+
+    private void RemoveWarmTasks()
+    {
+        var newTasks = CollectionsMarshal.AsSpan(_newTasks);
+        var kept = 0;
+        for (var at = 0; at < newTasks.Length; at++)
+            if (newTasks[at].Start > _warmSince && kept++ != at)
+                newTasks[kept - 1] = newTasks[at];
+        _warmTasks += newTasks.Length - kept;
+        CollectionsMarshal.SetCount(_newTasks, kept);
+    }
+
+    /// <returns>false unless new tasks have only been added or made progress</returns>
+    private bool TryFollow(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
+    {
+        foreach (var (id, old, task) in MapDifference.Between(before, tasks))
+        {
+            if (task is null || !task.Status.State.HoldsResources() || IsWarm(task))
+                return false;
+            var at = IndexOfNew(id);
+            if (at >= 0)
+                CollectionsMarshal.AsSpan(_newTasks)[at].Start = StartOf(task);
+            else if (old is null && (isNewSample || task.Status.State == TaskState.Assigned))
+                _newTasks.Insert(~at, new NewTask(id, task));
+            else
+                return false;
+        }
+        return true;
+    }
+
+    private void Scan(SortedMap<ServiceTask> tasks)
+    {
+        _newTasks.Clear();
+        _warmTasks = 0;
+        foreach (var (id, task) in tasks)
+            if (IsWarm(task))
+                _warmTasks++;
+            else if (task.Status.State.HoldsResources())
+                _newTasks.Add(new NewTask(id, task));
+    }
+
+    private void Read(SortedMap<ServiceTask> tasks)
+    {
+        if (Sample is null)
+        {
+            _measured = Below = Above = default;
+            return;
+        }
+        var (report, sampledNew, ended) = (Sample.Report, ReadNewTasks(), default(LoadVector));
+        if (report.Tasks.Length > _warmTasks + sampledNew)
+            foreach (var one in report.Tasks)
+                if (tasks.GetValueOrDefault(one.TaskId.Value)?.Status.State.HoldsResources() != true)
+                    ended += LoadVector.Of(one.Rates);
+        var predicted = LoadVector.Of(Sample.Predicted!);
+        var latest = report.Host is { } host ? LoadVector.Of(host) : predicted;
+        var (low, high) = (predicted.AtMost(latest), predicted.AtLeast(latest));
+        // Only the latest sample includes all that the new tasks use.
+        var used = sampledNew > 0 ? high : predicted;
+        (_measured, Below, Above) = (used - ended, used - low, high - used);
+    }
+
+    /// <returns>how many of them are in the sample</returns>
+    private int ReadNewTasks()
+    {
+        var newTasks = CollectionsMarshal.AsSpan(_newTasks);
+        var (rows, sampled) = (Sample!.Report.Tasks, 0);
+        // A node usually lists its tasks in the same order each time, which saves reading the other rows.
+        foreach (ref var one in newTasks)
+        {
+            one.Row = (uint)one.Row < rows.Length && rows[one.Row].TaskId.Value == one.Id ? one.Row : -1;
+            one.Sampled = one.Row < 0 ? default : LoadVector.Of(rows[one.Row].Rates);
+            sampled += one.Row < 0 ? 0 : 1;
+        }
+        for (var row = 0; row < rows.Length && sampled < newTasks.Length; row++)
+            if (IndexOfNew(rows[row].TaskId.Value) is var at and >= 0 && newTasks[at].Row < 0)
+            {
+                (newTasks[at].Row, newTasks[at].Sampled) = (row, LoadVector.Of(rows[row].Rates));
+                sampled++;
+            }
+        return sampled;
+    }
+
+    /// <returns>if it is absent, the complement of the index where it belongs</returns>
+    private int IndexOfNew(string id)
+    {
+        var newTasks = CollectionsMarshal.AsSpan(_newTasks);
+        var (low, high) = (0, newTasks.Length - 1);
+        while (low <= high)
+        {
+            var middle = (low + high) / 2;
+            var order = string.CompareOrdinal(newTasks[middle].Id, id);
+            if (order == 0)
+                return middle;
+            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
+        }
+        return ~low;
+    }
+
+    /// <summary>It copies what each sample needs from the task, because reading that would miss the cache.</summary>
+    private struct NewTask(string id, ServiceTask task)
+    {
+        public readonly string Id = id;
+        public readonly ServiceTask Task = task;
+        public readonly ServiceId Service = task.ServiceId;
+        public long Start = StartOf(task);
+
+        /// <summary>Its index in the report, or -1.</summary>
+        public int Row = -1;
+        public bool IsMeasured;
+        public TaskTemplate? Template;
+        public LoadVector Sampled;
+        public LoadVector Expected;
+        public TaskDemands? Demands;
+    }
+}

@@ -1,0 +1,102 @@
+using System.Numerics;
+
+namespace Orchestrator.Control.Scheduling.Loads;
+
+/// <summary>What one task of a service is expected to use.</summary>
+/// <param name="Size">
+/// <paramref name="Expected"/> in powers of two. Nodes are ranked for it, so that similar services share a pool.
+/// </param>
+internal sealed record TaskDemand(LoadVector Expected, LoadVector Size, bool IsMeasured)
+{
+    /// <summary>Identifies <see cref="Size"/>.</summary>
+    public int Class => (Bits(Size.Cpu) << 24) | (Bits(Size.Memory) << 16) | (Bits(Size.In) << 8) | Bits(Size.Out);
+
+    private static int Bits(long value) => 64 - BitOperations.LeadingZeroCount((ulong)value);
+}
+
+/// <summary>Estimates the usage of tasks that have no samples of their own yet.</summary>
+/// <param name="smallest">the lowest capacity of any node, for each resource</param>
+internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typical, LoadVector smallest)
+{
+    private const long MiB = 1 << 20;
+
+    /// <summary>A task smaller than this fraction of the smallest node does not affect which node suits it.</summary>
+    private const int Negligible = 16;
+
+    /// <summary>Idle tasks must add some load, or a burst of them would go to one node.</summary>
+    private static readonly LoadVector Minimum = new(LoadVector.Core / 100, 8 * MiB, 0, 0);
+
+    private static readonly LoadVector Default = new(LoadVector.Core / 10, 128 * MiB, 0, 0);
+
+    private LoadVector? _unknown;
+
+    public LoadVector? Measured(ServiceId service) =>
+        typical.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
+
+    /// <summary>For a service without samples: its reservation, else a rather large task within its limits.</summary>
+    public LoadVector Assumed(TaskTemplate template)
+    {
+        var (assumed, limits) = (Assumed(template.TotalReservations()), template.TotalLimits());
+        return assumed with
+        {
+            Cpu = limits is { NanoCpus: > 0 } ? Math.Min(assumed.Cpu, limits.NanoCpus) : assumed.Cpu,
+            Memory = limits is { MemoryBytes: > 0 } ? Math.Min(assumed.Memory, limits.MemoryBytes) : assumed.Memory,
+        };
+    }
+
+    public LoadVector Assumed(NodeResources? reserved)
+    {
+        var unknown = _unknown ??= Unknown();
+        return unknown with
+        {
+            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : unknown.Cpu,
+            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : unknown.Memory,
+        };
+    }
+
+    public TaskDemand Of(SchedulingRequest request)
+    {
+        var measured = Measured(request.Service);
+        var expected = measured ?? Assumed(request.Spec.Template);
+        var size = new LoadVector(
+            Round(expected.Cpu, smallest.Cpu), Round(expected.Memory, smallest.Memory),
+            Round(expected.In, smallest.In), Round(expected.Out, smallest.Out));
+        return new(expected, size, measured is not null);
+    }
+
+    private static long Round(long value, long capacity) =>
+        value <= capacity / Negligible ? 0 : 1L << Math.Min(50, (int)Math.Round(Math.Log2(value)));
+
+    /// <summary>
+    /// The mean of all services plus one standard deviation. With the mean alone, a cool node collects many unknown
+    /// tasks, and some such node gets several large ones. The margin is bounded, or one huge service would make the
+    /// guesses outweigh the measured loads.
+    /// </summary>
+    private LoadVector Unknown()
+    {
+        if (typical.Count == 0)
+            return Default;
+        var (cpu, memory, received, sent) = (default(Moments), default(Moments), default(Moments), default(Moments));
+        foreach (var rates in typical.Values)
+        {
+            var one = LoadVector.Of(rates);
+            (cpu, memory) = (cpu.With(one.Cpu), memory.With(one.Memory));
+            (received, sent) = (received.With(one.In), sent.With(one.Out));
+        }
+        return Default.AtLeast(new(
+            Guess(cpu, smallest.Cpu), Guess(memory, smallest.Memory),
+            Guess(received, smallest.In), Guess(sent, smallest.Out)));
+    }
+
+    private long Guess(Moments moments, long capacity)
+    {
+        var mean = (double)moments.Sum / typical.Count;
+        var deviation = Math.Sqrt(Math.Max(0, ((double)moments.Squares / typical.Count) - (mean * mean)));
+        return (long)Math.Max(mean, Math.Min(mean + deviation, capacity / Negligible));
+    }
+
+    private readonly record struct Moments(Int128 Sum, Int128 Squares)
+    {
+        public Moments With(long value) => new(Sum + value, Squares + Math.BigMul(value, value));
+    }
+}

@@ -1,0 +1,107 @@
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Scheduling.Locality;
+
+/// <summary>Where the data of one task requires or prefers the task to run.</summary>
+internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, ImmutableArray<NodeId> Preferred)
+{
+    public static DataLocation Anywhere { get; } = new([], []);
+
+    /// <summary>The nodes to try.</summary>
+    public IEnumerable<NodeId> Nodes => Required.IsEmpty ? Preferred : Required[0].Nodes.Select(node => node.Id);
+
+    /// <returns>null if the node has all required volumes</returns>
+    public VolumeLocation? MissingOn(NodeId id)
+    {
+        foreach (var volume in Required)
+            if (!volume.IsOn(id) || volume.AllowsNoNode)
+                return volume;
+        return null;
+    }
+
+    /// <summary>Why no node with the required volumes takes the task, and what to do.</summary>
+    public RefusalReason Refusal(SpecialNodes group, CandidateTable table)
+    {
+        var volume = Required.FirstOrDefault(one => one.AllowsNoNode) ?? Required[0];
+        if (volume.AllowsNoNode)
+            return new($"{volume.Detail}", WakeEvents.All);
+        var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
+        if (MissingOn(id) is { } other)
+            return new($"{volume}, but {other}: {Reunion(volume, other, id)}", WakeEvents.All);
+        var candidate = table.Find(id.Value);
+        if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
+            return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
+                + $"reset --node {rejoined} {volume.Arguments}", WakeEvents.All);
+        if (candidate is null)
+            return new($"{volume}, which was removed from the cluster: {volume.WithoutNode}", WakeEvents.All);
+        var filter = NodeFilters.All.FirstRefusal(group, candidate)!;
+        var detail = filter.Detail(group, candidate);
+        var why = candidate.Node switch
+        {
+            { IsDown: true } => "is down: bring the node back",
+            { IsReady: true, Spec.Availability: Availability.Drain } => $"is drained: {detail.Remedy}",
+            _ when filter.Name == "constraints" => $"is excluded ({detail.What}): change the constraint or the labels",
+            _ => $"cannot take the task ({detail.What}): {detail.Remedy}",
+        };
+        return new($"{volume}, which {why}; or {volume.WithoutNode}", volume.Nodes.Length > 1
+            ? WakeEvents.All
+            : filter.Wakes | WakeEvents.Volumes | WakeEvents.NodeLabels);
+    }
+
+    /// <summary>How to bring data from two nodes together. A move needs its source.</summary>
+    /// <param name="node">has the first</param>
+    private static string Reunion(VolumeLocation first, VolumeLocation other, NodeId node)
+    {
+        if (first.IsLost)
+            return VolumeAdvice.Lost(first.Arguments);
+        if (other.IsLost)
+            return VolumeAdvice.Lost(other.Arguments);
+        const string move = "bring them to one node with swarmnet volume move";
+        return other.Path is { } path
+            ? $"{path.Advice(node)}; or {move} {first.Arguments} {path.Hostname}"
+            : $"{move} {other.Arguments} {first.Nodes.First(one => one.Id == node).Hostname}";
+    }
+}
+
+/// <summary>The nodes that have a task's volume, or its bound paths.</summary>
+internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, string Hostname)> Nodes)
+{
+    private const int MaxNamed = 5;
+
+    /// <summary>The cluster never used these copies, and cannot tell which one has the data.</summary>
+    public bool IsAmbiguous { get; init; }
+
+    /// <summary>The text of the <see cref="VolumeHold"/> that the task waits for.</summary>
+    public string? Hold { get; init; }
+
+    /// <summary>None of the volume's nodes responds.</summary>
+    public bool IsLost { get; init; }
+
+    /// <summary>Null for a volume.</summary>
+    public PathLocation? Path { get; init; }
+
+    /// <summary>How the task can start on another node.</summary>
+    public string WithoutNode =>
+        Path?.Advice() ?? (IsLost ? VolumeAdvice.Lost(Arguments) : VolumeAdvice.Movable(Arguments));
+
+    public bool AllowsNoNode => IsAmbiguous || Hold is not null;
+
+    public string Arguments => EngineNames.Arguments(Name);
+
+    public RefusalDetail Detail => new(Hold ?? ToString(), Hold is not null ? "the task starts afterwards"
+        : IsAmbiguous ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Arguments}"
+        : $"keep the data by making that node available; or {WithoutNode}");
+
+    public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
+
+    /// <summary>A new node with the same host name and a volume of this name.</summary>
+    public NodeId? RejoinedNode(CandidateTable table) => table.All.ToArray().Select(candidate => candidate.Node)
+        .FirstOrDefault(node => node.IsReady && !IsOn(node.Id) && node.Description.Volumes?.Find(Name) is not null
+            && Nodes.Any(old => old.Hostname == node.Description.Hostname))?.Id;
+
+    public override string ToString() => Path?.ToString()
+        ?? $"volume {EngineNames.Plain(Name)} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
+        + string.Join(", ", Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal).Take(MaxNamed))
+        + (Nodes.Length > MaxNamed ? $" and {Nodes.Length - MaxNamed} more" : "");
+}

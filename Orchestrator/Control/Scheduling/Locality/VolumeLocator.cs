@@ -1,0 +1,249 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Scheduling.Locality;
+
+/// <summary>Finds the data of tasks and binds their volumes, within one scheduling run.</summary>
+internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
+{
+    private readonly VolumeDraft _draft = new(state, now);
+    private readonly PendingReports _reports = new(state, now);
+    private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastRuns = [];
+
+    private VolumeSharing Sharing => field ??= new(state);
+
+    /// <summary>Nodes by the names of the local volumes in their engines.</summary>
+    private ILookup<string, Node> Reported => field ??= (
+        from node in state.Nodes.Values
+        from volume in node.Description.Volumes?.Volumes ?? []
+        where volume.IsLocal
+        select (volume.Name, Node: node)).ToLookup(one => one.Name, one => one.Node, StringComparer.Ordinal);
+
+    /// <summary>Services with a sidecar that has a local volume: if they moved, the sidecar could not follow.</summary>
+    private HashSet<ServiceId> WithStatefulSidecars => field ??=
+    [
+        .. from service in state.Services.Values
+           where service.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
+           from dependency in Dependencies.Of(service.Spec)
+           let source = state.In(service.Namespace).ServiceMeant(dependency.Service)
+           where source is not null
+           select source.Id,
+    ];
+
+    /// <summary>By the service whose network or volumes they share: the nodes of sidecars with bound paths.</summary>
+    private ILookup<ServiceId, NodeId> SidecarHomes => field ??= (
+        from row in state.Placements.Values
+        where row.Home is not null
+        let sidecar = state.ServiceNamed(row.ServiceName)
+        where sidecar is not null
+        from dependency in Dependencies.Of(sidecar.Spec)
+        let source = state.In(sidecar.Namespace).ServiceMeant(dependency.Service)
+        where source is not null && PathHomes.Of(state, sidecar.Spec) is not null
+        select (source.Id, row.Home!.NodeId)).ToLookup(one => one.Id, one => one.NodeId);
+
+    /// <summary>Data may restrict where tasks of this spec run.</summary>
+    public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
+        spec.Template.HasMounts() || HasStatefulSidecar(service) || PathHomes.StoredFor(state, spec) is not null
+        || (!state.Placements.IsEmpty && SidecarHomes.Contains(service));
+
+    public DataLocation Locate(ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        if (HoldOf(task) is { } held)
+            return held;
+        if (task.OnlyNode is not null || !AppliesTo(task.ServiceId, spec))
+            return DataLocation.Anywhere;
+        var policy = VolumeFailover.Of(state, task.ServiceId);
+        var last = LastRunOf(task);
+        var isRebalanced = (last?.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
+            .Any(moved => moved?.Eviction is { Gentle: true, Drains: false });
+        var required = ImmutableArray.CreateBuilder<VolumeLocation>();
+        var (own, others) = (new List<NodeId>(), new List<NodeId>());
+        foreach (var mount in VolumeMounts.Of(state, task))
+        {
+            var location = LocationOf(task, mount, policy);
+            if (location.Nodes.IsEmpty
+                || (policy != FailoverPolicy.Never && (isRebalanced || location.Nodes.All(node => IsLost(node.Id)))))
+                others.AddRange(AlternativesFor(task, mount, policy));
+            else if (policy == FailoverPolicy.Always)
+                own.AddRange(location.Nodes.Select(node => node.Id));
+            else
+                required.Add(location);
+        }
+        if (policy != FailoverPolicy.Always && PathHomes.Of(state, spec) is { } home && Binds(home))
+        {
+            var path = new PathLocation(state, spec, home);
+            required.Add(new(path.Source, [(home.NodeId, path.Hostname)]) { Path = path });
+        }
+        if (own.Count == 0)
+            own.AddRange(PathHomes.StoredFor(state, spec) is { Paths.IsEmpty: true } beside
+                ? [beside.NodeId]
+                : SidecarHomes[task.ServiceId]);
+        if (own.Count == 0 && LastNodeOf(task) is { } lastNode && Dependencies.Of(spec).IsEmpty
+            && (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData)
+                || HasStatefulSidecar(task.ServiceId)))
+            own.Add(lastNode);
+        own.RemoveAll(node => IsRejectedOn(node, task));
+        return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
+
+        // If no node met the constraints at the deployment, the first task that runs decides.
+        bool Binds(PathHome home) => policy == FailoverPolicy.Never
+            ? home.IsConfirmed || state.Node(home.NodeId) is not { } node || PlacementFit.Allows(node, spec)
+            : !isRebalanced && !IsLost(home.NodeId);
+
+        bool IsLost(NodeId id) => state.Node(id) is not { } node || !PlacementFit.Allows(node, spec)
+            || (VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.Keeps(state, node, task)));
+    }
+
+    /// <summary>A location that allows no node; null unless the task waits for a hold or for a node's report.</summary>
+    public DataLocation? HoldOf(ServiceTask task)
+    {
+        var mounts = VolumeMounts.Of(state, task);
+        foreach (var mount in mounts)
+            foreach (var copy in _draft.CopiesOf(mount.Name))
+                if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(copy))
+                    return new([new(copy.Name, []) { Hold = VolumeHolds.TextOf(copy) }], []);
+        foreach (var mount in mounts)
+            if (VolumeMounts.IsLocal(mount.Mount) && _reports.ReasonToWait(mount.Name) is { } reason)
+                return new([new(mount.Name, []) { Hold = reason }], []);
+        return null;
+
+        bool MayUse(Volume copy) => task.OnlyNode is { } only ? only == copy.NodeId
+            : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id
+                || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
+    }
+
+    /// <summary>The newest task of the same slot that has run.</summary>
+    public ServiceTask? LastRunOf(ServiceTask task)
+    {
+        if (!_lastRuns.TryGetValue(task.ServiceId, out var slots))
+            _lastRuns[task.ServiceId] = slots = VolumeMounts.LastRunOf(state, task.ServiceId);
+        return slots.GetValueOrDefault(task.Slot);
+    }
+
+    /// <summary>The history of a slot that was removed is incomplete or gone, so the record decides then.</summary>
+    public NodeId? LastNodeOf(ServiceTask task) => LastRunOf(task) is { Desired: < TaskState.Remove } last
+        ? last.NodeId
+        : state.Placements.GetValueOrDefault(ServiceNameOf(task))?.NodeOf(task.Slot) ?? LastRunOf(task)?.NodeId;
+
+    /// <summary>The slot's last task still holds resources there. It may belong to a removed service.</summary>
+    public bool HasPredecessorOn(NodeId node, ServiceTask task) => LastRunOf(task) is { } last && last.NodeId == node
+        ? last.Status.State.HoldsResources()
+        : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
+            && old.Status.State.HoldsResources() && ServiceNameOf(old) == ServiceNameOf(task));
+
+    public bool HasNewVolume(ServiceTask task) => state.Level >= Formats.Volumes && LastRunOf(task) is null
+        && VolumeMounts.Of(state, task).Any(
+            mount => VolumeMounts.IsLocal(mount.Mount) && _draft.CopiesOf(mount.Name).Count == 0);
+
+    /// <returns>the rows to store together with the placement</returns>
+    public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => state.Level < Formats.Volumes
+        ? []
+        : [.. VolumeMounts.Of(state, task).Select(mount => Bind(task, mount, node)).OfType<Volume>()];
+
+    private Volume? Bind(ServiceTask task, VolumeMount mount, Node node)
+    {
+        var volume = _draft.ActiveOn(mount.Name, node.Id);
+        if (volume is null && !mount.IsLocalOn(node))
+            return null;
+        if (VolumeMounts.SlotOf(state, task) is not { } slot)
+            return _draft.Put(volume ?? NewCopy(task, mount.Name, node));
+        var policy = VolumeFailover.Of(state, task.ServiceId);
+        if (LocationOf(task, mount, policy) is { Nodes.IsEmpty: false } location && !location.IsOn(node.Id))
+            volume = (volume ?? FailoverCopy(task, mount.Name, node)) with
+            {
+                Warning = $"task {slot}.{task.Id} fails over to node {node.Description.Hostname} without its data: "
+                    + location,
+            };
+        volume ??= NewCopy(task, mount.Name, node);
+        if (_draft.OfSlot(mount.Name, slot) is not null)
+            return _draft.Put(volume);
+        var binds = !IsPerNode(task, mount, policy)
+            && !_draft.CopiesOf(mount.Name).Any(copy => copy.IsBound || copy is { IsActive: true, Slots: [_, ..] });
+        return _draft.Put(volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !binds });
+    }
+
+    /// <summary>After a reset the task must start empty, so it avoids the names of old copies on the node.</summary>
+    private Volume NewCopy(ServiceTask task, string name, Node node)
+    {
+        var (copies, volume) = (_draft.CopiesOf(name), _draft.New(name, node, task.Key) with { IsPerNode = true });
+        var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
+            || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
+        return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
+    }
+
+    /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
+    private Volume FailoverCopy(ServiceTask task, string name, Node node) =>
+        _draft.CopiesOf(name)
+            .Where(copy => copy.NodeId == node.Id && copy is { Removal: "", IsIncomplete: false, Hold: null })
+            .MaxBy(copy => copy.Meta.CreatedAt) is { } stale
+            ? stale with
+            {
+                IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
+                // Its data is outdated, so it starts a new lineage.
+                Origin = state.Level < Formats.Pods ? "" : _draft.New(name, node, task.Key).Id,
+            }
+            : NewCopy(task, name, node);
+
+    /// <returns>no nodes if the task may create a new copy</returns>
+    private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    {
+        // While an older manager prevents storing volumes, the task history is all there is.
+        if (state.Level < Formats.Volumes)
+            return On(VolumeMounts.IsLocal(mount.Mount) && LastRunOf(task) is { } last
+                && state.Node(last.NodeId!.Value) is { } node ? [node] : []);
+        if (_draft.OfSlot(mount.Name, state.NameOf(task)) is { } own)
+            return Of([own]);
+        var copies = _draft.CopiesOf(mount.Name);
+        if (copies.FirstOrDefault(copy => copy.IsBound) is { } bound
+            && (policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount)))
+            return Of([bound]);
+        if (IsPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
+            return Of([]);
+        if (copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty))
+            return Of(copies.Where(copy => copy is { IsActive: true, Slots.IsEmpty: false }
+                && !IsSharedByReplicas(task, mount)));
+        // Created by hand, by Swarm mode or by an earlier version; a global service's copies are no candidates.
+        var found = On(Reported[mount.Name].Where(one => PlacementFit.Allows(one, state.SpecOf(task))
+            && !(Sharing.HasGlobalUser(mount.Name)
+                && one.Description.Volumes!.Find(mount.Name)!.Id == _draft.ActiveOn(mount.Name, one.Id)?.Id)));
+        return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
+
+        VolumeLocation Of(IEnumerable<Volume> rows) =>
+            new(mount.Name, [.. rows.Select(row => (row.NodeId, row.Hostname))])
+            {
+                IsLost = rows.All(row => state.Node(row.NodeId) is not { IsReady: true }),
+            };
+
+        VolumeLocation On(IEnumerable<Node> nodes) =>
+            new(mount.Name, [.. nodes.Select(one => (one.Id, one.Description.Hostname))]);
+    }
+
+    /// <summary>For a task without a copy of its own: where other users of the name are, or can be.</summary>
+    private IEnumerable<NodeId> AlternativesFor(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    {
+        if (!VolumeMounts.IsLocal(mount.Mount) || IsPerNode(task, mount, policy))
+            return [];
+        var active = _draft.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
+        return active.Length == 0 ? Sharing.NodesFor(mount.Name, _draft)
+            : IsSharedByReplicas(task, mount) ? []
+            : active;
+    }
+
+    private bool IsPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
+        IsSharedByReplicas(task, mount) && (policy != FailoverPolicy.Never || !Sharing.HasSingleUser(mount.Name));
+
+    /// <summary>By the current replica count, which the task's revision may not have.</summary>
+    private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
+        VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+
+    private string ServiceNameOf(ServiceTask task) => PathHomes.KeyOf(state.SpecOf(task));
+
+    private bool HasStatefulSidecar(ServiceId service) =>
+        !state.Volumes.IsEmpty && WithStatefulSidecars.Contains(service);
+
+    /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
+    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= SpecialNodes.ManyFailures
+        && state.Task(task.Restart.Replaces) is { Status.State: TaskState.Rejected } previous
+        && previous.NodeId == node && previous.Revision == task.Revision;
+}

@@ -1,0 +1,50 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Scheduling.Locality;
+
+/// <summary>Which services mount the same volumes: a first placement must leave a node for all of them.</summary>
+internal sealed class VolumeSharing(StateSnapshot state)
+{
+    private readonly ILookup<string, Service> _users = (
+        from service in state.Services.Values
+        from name in NamesOf(service)
+        select (Name: name, Service: service)).ToLookup(use => use.Name, use => use.Service, StringComparer.Ordinal);
+
+    /// <summary>A service with one replica mounts it, so there must be one copy only.</summary>
+    public bool HasSingleUser(string name) =>
+        _users[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MostAtOnce(service.Spec) == 1);
+
+    public bool HasGlobalUser(string name) => _users[name].Any(service => service.Spec.Mode.IsPerNode);
+
+    /// <summary>Nodes that suit all services connected to this volume by shared volumes; empty if any does.</summary>
+    public IEnumerable<NodeId> NodesFor(string name, VolumeDraft draft)
+    {
+        var names = new List<string> { name };
+        var services = new Dictionary<ServiceId, ServiceSpec>();
+        for (var at = 0; at < names.Count; at++)
+            foreach (var service in _users[names[at]])
+                if (!service.Spec.Mode.IsPerNode && services.TryAdd(service.Id, service.Spec))
+                    names.AddRange([.. NamesOf(service).Except(names)]);
+        if (services.Count < 2)
+            return [];
+        if (names.SelectMany(draft.CopiesOf).FirstOrDefault(copy => copy.IsBound) is { } bound)
+            return [bound.NodeId];
+        return state.Nodes.Values.Where(node => services.Values.All(spec => PlacementFit.Allows(node, spec)))
+            .Select(node => node.Id);
+    }
+
+    /// <summary>When the newest service of the same stack was created; null outside a stack.</summary>
+    public static DateTimeOffset? LastAdditionToStack(StateSnapshot state, ServiceSpec spec) =>
+        spec.Labels.TryGetValue(StackLabels.Namespace, out var stack)
+            ? state.In(spec.Namespace).Services.Values
+                .Where(other => other.Spec.Labels.GetValueOrDefault(StackLabels.Namespace) == stack)
+                .Max(other => (DateTimeOffset?)other.Meta.CreatedAt)
+            : null;
+
+    private static IEnumerable<string> NamesOf(Service service) =>
+        VolumeMounts.Of(service.Spec, service.Id, slot: 1).Where(mount => VolumeMounts.IsLocal(mount.Mount))
+            .Select(mount => mount.Name);
+}

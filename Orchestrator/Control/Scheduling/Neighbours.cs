@@ -1,0 +1,41 @@
+using Orchestrator.Control.Scheduling.Affinities;
+using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Scheduling;
+
+/// <summary>
+/// Finds what tasks want to be near to or away from, and what they share, in the state and in what a run has placed.
+/// </summary>
+internal sealed class Neighbours
+{
+    private readonly StateSnapshot _state;
+    private readonly CandidateTable _table;
+    private readonly Dictionary<string, AffinityIndex> _affinities = new(StringComparer.Ordinal);
+
+    public Neighbours(StateSnapshot state, CandidateTable table)
+    {
+        (_state, _table) = (state, table);
+    }
+
+    public RunPlacements Placed { get; } = new();
+
+    public GroupAffinities AffinitiesOf(SchedulingRequest request) => IndexOf(request).For(request);
+
+    public GroupDependencies DependenciesOf(SchedulingRequest request) =>
+        SharedTasks.Of(request, _state, _table, Placed);
+
+    /// <summary>Services without whose tasks on a node a group cannot go there, or stay there.</summary>
+    public IReadOnlySet<ServiceId> NeededBy(SchedulingRequest request) =>
+        SharedTasks.WithAllThatTheyNeed(
+            request.Dependencies, IndexOf(request).NeededBy(request), _state.In(request.Spec.Namespace));
+
+    /// <summary>Affinities match only within the request's namespace.</summary>
+    private AffinityIndex IndexOf(SchedulingRequest request)
+    {
+        var space = request.Spec.Namespace;
+        if (!_affinities.TryGetValue(space, out var index))
+            _affinities.Add(space, index = new AffinityIndex(_state.In(space), _table, Placed));
+        return index;
+    }
+}

@@ -1,0 +1,319 @@
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Scheduling;
+using Orchestrator.Core.Templating;
+
+namespace Orchestrator.Control.Scheduling;
+
+/// <summary>What the answer of a filter depends on.</summary>
+internal enum FilterScope
+{
+    /// <summary>No node at all: what it refuses, it refuses everywhere, and may do so from some moment of a run on.
+    /// </summary>
+    Cluster,
+
+    /// <summary>The node itself: the same through a run.</summary>
+    Fixed,
+
+    /// <summary>What is placed on the node: from yes to no at some moment of a run, and not back.</summary>
+    Room,
+
+    /// <summary>The group's own tasks too.</summary>
+    Group,
+
+    /// <summary>The one task that is being placed.</summary>
+    Slot,
+}
+
+/// <summary>One reason why a node cannot take a task.</summary>
+/// <param name="Name">for the counts of a refusal</param>
+/// <param name="Passes">pure; false = this node refuses</param>
+/// <param name="Explain">the refusal in words, for a number of nodes</param>
+internal sealed record NodeFilter(
+    string Name, FilterScope Scope, Func<SpecialNodes, Candidate, bool> Passes,
+    Func<SpecialNodes, int, string> Explain)
+{
+    /// <summary>After which of them it is worth asking again.</summary>
+    public required WakeEvents Wakes { get; init; }
+
+    /// <summary>What this one node lacks; asked only of a node that it refuses.</summary>
+    public required Func<SpecialNodes, Candidate, RefusalDetail> Detail { get; init; }
+}
+
+/// <summary>The filters in their order: the first that refuses a node is the reason that is told.</summary>
+internal static class NodeFilters
+{
+    public static ImmutableArray<NodeFilter> All { get; } =
+    [
+        new("lost network", FilterScope.Cluster, (group, _) => group.Request.LostNetwork is null,
+            (group, _) => $"{NetworkRefusals.LostNetwork(group)}")
+        {
+            Wakes = WakeEvents.None,
+            Detail = (group, _) => NetworkRefusals.LostNetwork(group),
+        },
+        new("encryption", FilterScope.Cluster, CanBeEncrypted, (group, _) => $"{NetworkRefusals.Encryption(group)}")
+        {
+            Wakes = WakeEvents.NodeNetworks,
+            Detail = (group, _) => NetworkRefusals.Encryption(group),
+        },
+        new("addresses", FilterScope.Cluster, HasAddresses, (group, _) => $"{NetworkRefusals.Addresses(group)}")
+        {
+            Wakes = WakeEvents.TaskEnds,
+            Detail = (group, _) => NetworkRefusals.Addresses(group),
+        },
+        new("published ports", FilterScope.Cluster, HasPortsInCluster,
+            (group, _) => $"{NetworkRefusals.PublishedPort(group)}")
+        {
+            Wakes = WakeEvents.TaskEnds,
+            Detail = (group, _) => NetworkRefusals.PublishedPort(group),
+        },
+        // The scheduler only tries the nodes that have the volumes; this filter explains why.
+        new("volumes", FilterScope.Slot, (group, candidate) => group.Data.MissingOn(candidate.Node.Id) is null,
+            (_, n) => $"volume not on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.Volumes,
+            Detail = (group, candidate) => group.Data.MissingOn(candidate.Node.Id)!.Detail,
+        },
+        new("ready", FilterScope.Fixed, IsReady, (_, n) => $"{Nodes(n)} not available for new tasks")
+        {
+            Wakes = WakeEvents.NodeReady,
+            Detail = (_, candidate) => RefusalDetails.NotReady(candidate),
+        },
+        new("disk", FilterScope.Fixed, HasDiskSpace, (_, n) => $"disk full on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeLabels,
+            Detail = (_, candidate) => RefusalDetails.DiskFull(candidate),
+        },
+        PressureAllowance.Filter,
+        SecurityFilters.ProcessRuntime,
+        new("resources", FilterScope.Room, HasResources, (_, n) => $"insufficient resources on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.TaskEnds | WakeEvents.Capacity,
+            Detail = RefusalDetails.Resources,
+        },
+        new("constraints", FilterScope.Fixed, MeetsConstraints,
+            (_, n) => $"scheduling constraints not satisfied on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeLabels,
+            Detail = RefusalDetails.Constraints,
+        },
+        new("affinities", FilterScope.Group, MeetsAffinities, (_, n) => $"affinities not satisfied on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.TaskPlaced | WakeEvents.TaskEnds | WakeEvents.NodeLabels | WakeEvents.NodeContent
+                | WakeEvents.NodeReady,
+            Detail = RefusalDetails.Affinities,
+        },
+        new("platform", FilterScope.Fixed, MatchesPlatform, (_, n) => $"unsupported platform on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeLabels,
+            Detail = RefusalDetails.Platform,
+        },
+        new("plugins", FilterScope.Fixed, HasPlugins, (_, n) => $"missing plugin on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeContent,
+            Detail = RefusalDetails.Plugins,
+        },
+        new("networks", FilterScope.Fixed, CarriesNetworks, (_, n) => $"networking unavailable on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeNetworks,
+            Detail = (_, candidate) => NetworkRefusals.Node(candidate.Node),
+        },
+        new("pull policy", FilterScope.Fixed, KnowsPullPolicies, (_, n) => $"unsupported pull policy on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeReady,
+            Detail = (_, candidate) => RefusalDetails.PullPolicy(candidate),
+        },
+        new("pushed image", FilterScope.Fixed, RunsPushedImages, (_, n) => $"pushed images not supported on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeLabels,
+            Detail = (_, candidate) => RefusalDetails.PushedImages(candidate),
+        },
+        SecurityFilters.Version,
+        SecurityFilters.HostAccess,
+        new("secrets and configs", FilterScope.Fixed, GivesFiles,
+            (_, n) => $"secrets and configs not supported on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeReady,
+            Detail = (_, candidate) => RefusalDetails.Files(candidate),
+        },
+        new("templates", FilterScope.Fixed, KnowsConditions, (_, n) => $"unsupported template on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeReady,
+            Detail = (_, candidate) => RefusalDetails.Conditions(candidate),
+        },
+        new("version", FilterScope.Fixed, (group, candidate) => MissingFeature(group, candidate) is null,
+            (_, n) => $"swarmnet is too old on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeReady,
+            Detail = (group, candidate) => RefusalDetails.Version(candidate, MissingFeature(group, candidate)!),
+        },
+        new("ports", FilterScope.Group, HasPortsFree, (_, n) => $"host-mode port already in use on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.TaskEnds,
+            Detail = RefusalDetails.Ports,
+        },
+        new("replicas", FilterScope.Group, IsBelowMaxReplicas,
+            (_, n) => $"max replicas per node limit exceeded on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.TaskEnds,
+            Detail = RefusalDetails.Replicas,
+        },
+        new("dependencies", FilterScope.Group, MeetsDependencies,
+            (_, n) => $"no task to share a network or volumes with on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.TaskPlaced | WakeEvents.TaskEnds,
+            Detail = RefusalDetails.Dependencies,
+        },
+        new("slots", FilterScope.Room, HasSlot, (_, n) => $"no free slot on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.TaskEnds | WakeEvents.NodeLabels,
+            Detail = (_, candidate) => RefusalDetails.Slots(candidate),
+        },
+    ];
+
+    public static ImmutableArray<NodeFilter> Cluster { get; } = Of(FilterScope.Cluster);
+
+    public static ImmutableArray<NodeFilter> Fixed { get; } = Of(FilterScope.Fixed);
+
+    public static ImmutableArray<NodeFilter> Room { get; } = Of(FilterScope.Room);
+
+    public static ImmutableArray<NodeFilter> Group { get; } = Of(FilterScope.Group);
+
+    public static bool PassAll(this ImmutableArray<NodeFilter> filters, SpecialNodes group, Candidate candidate) =>
+        filters.FirstRefusal(group, candidate) is null;
+
+    public static NodeFilter? FirstRefusal(
+        this ImmutableArray<NodeFilter> filters, SpecialNodes group, Candidate candidate)
+    {
+        foreach (var filter in filters)
+            if (!filter.Passes(group, candidate))
+                return filter;
+        return null;
+    }
+
+    private static bool IsReady(SpecialNodes group, Candidate candidate) => candidate.Node.IsAvailable;
+
+    private static bool HasDiskSpace(SpecialNodes group, Candidate candidate) =>
+        !candidate.Node.Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
+
+    private static bool RunsPushedImages(SpecialNodes group, Candidate candidate) =>
+        !group.Request.Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image))
+        || candidate.Node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel);
+
+    private static bool HasResources(SpecialNodes group, Candidate candidate) =>
+        HasResources(group.Request, candidate.Usage, candidate.Capacity);
+
+    public static bool HasResources(SchedulingRequest request, NodeUsage usage, NodeResources capacity)
+    {
+        if (request.ReservesNothing)
+            return true;
+        if (!Fits(request.NanoCpus, usage.NanoCpus, capacity.NanoCpus)
+            || !Fits(request.MemoryBytes, usage.MemoryBytes, capacity.MemoryBytes))
+            return false;
+        foreach (var wanted in request.Generic)
+            if (wanted.Count > Grants.FreeOf(wanted.Kind, capacity, usage))
+                return false;
+        return true;
+    }
+
+    public static bool Fits(long wanted, long used, long capacity) => wanted == 0 || wanted <= capacity - used;
+
+    private static bool MeetsConstraints(SpecialNodes group, Candidate candidate)
+    {
+        foreach (var constraint in group.Request.Constraints)
+            if (constraint?.Holds(candidate.Node) != true)
+                return false;
+        return true;
+    }
+
+    private static bool MeetsDependencies(SpecialNodes group, Candidate candidate) =>
+        group.MeetsDependencies(candidate);
+
+    private static bool MeetsAffinities(SpecialNodes group, Candidate candidate) => group.MeetsAffinities(candidate);
+
+    private static bool MatchesPlatform(SpecialNodes group, Candidate candidate) =>
+        Platforms.MatchAny(group.Request.Platforms, candidate.Node.Description.Platform);
+
+    private static bool HasPlugins(SpecialNodes group, Candidate candidate) =>
+        HasPlugins(group.Request, candidate.Node);
+
+    /// <summary>A node that names none of its plugins may have any.</summary>
+    public static bool HasPlugins(SchedulingRequest request, Node node) =>
+        request.Plugins.IsEmpty
+        || node.Description.Plugins.IsEmpty
+        || request.Plugins.All(wanted => NeededPlugins.IsThere(wanted, node.Description.Plugins));
+
+    private static bool CanBeEncrypted(SpecialNodes group, Candidate candidate) =>
+        group.Request.EncryptedNetwork is null || group.Networks.Open.IsEmpty;
+
+    private static bool HasAddresses(SpecialNodes group, Candidate candidate) =>
+        group.Request.Networks.IsEmpty || group.Networks.FirstFull(group.Request.Networks) is null;
+
+    /// <summary>A port that every node gives to another service is free on none.</summary>
+    private static bool HasPortsInCluster(SpecialNodes group, Candidate candidate)
+    {
+        foreach (var port in group.Request.Ports)
+            if (group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service)
+                return false;
+        return true;
+    }
+
+    private static bool CarriesNetworks(SpecialNodes group, Candidate candidate) =>
+        !group.Request.NamesNetworks || (group.Request.Networks.IsEmpty
+            ? candidate.Node.Description.Networking is not null
+            : candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 }
+                && (candidate.Node.Description.Networking.SupportsExtraSubnets
+                    || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty)));
+
+    private static bool KnowsPullPolicies(SpecialNodes group, Candidate candidate) =>
+        Can(AgentAbilities.PullPolicies, group, candidate);
+
+    private static bool GivesFiles(SpecialNodes group, Candidate candidate) =>
+        Can(AgentAbilities.TaskFiles, group, candidate);
+
+    private static bool KnowsConditions(SpecialNodes group, Candidate candidate) =>
+        Can(AgentAbilities.Conditions, group, candidate)
+        || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
+
+    private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
+        !Can(AgentAbilities.Pods, group, candidate) && PodFeatures.FirstOf(group.Request.Spec.Template) is { } feature
+            ? feature
+        : !Can(AgentAbilities.Pods, group, candidate) && group.Request.HasPodFieldsInFiles ? PodFeatures.TemplateFields
+        : !Can(AgentAbilities.Pods, group, candidate)
+            && ContainerUser.HasOnlyGroup(group.Request.Spec.Template.Container.User) ? "a group without a user"
+        : candidate.Node.Description is { Runtime: NodeDescription.ProcessRuntime } node
+            && !node.Abilities.HasFlag(AgentAbilities.Volumes) && group.Request.Spec.Template.HasMounts()
+            ? "mounts for process tasks"
+        : !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
+        : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
+        : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"
+        : !Can(AgentAbilities.ServiceNames, group, candidate) ? "service names"
+        : !Can(AgentAbilities.SecretDrivers, group, candidate) ? "secrets with a driver"
+        : OptionRules.LabelRequiring( // pull policies have a filter of their own
+            group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies,
+            group.Request.Spec);
+
+    private static bool Can(AgentAbilities ability, SpecialNodes group, Candidate candidate) =>
+        (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;
+
+    private static bool HasPortsFree(SpecialNodes group, Candidate candidate)
+    {
+        foreach (var port in group.Request.Ports)
+            if (!candidate.Usage.IsFree(port))
+                return false;
+        return group.Request.PortRanges.IsEmpty || Grants.TryChoosePorts(group, candidate.Usage, 0, out _);
+    }
+
+    private static bool IsBelowMaxReplicas(SpecialNodes group, Candidate candidate) =>
+        group.Request.MaxReplicasPerNode == 0
+        || (ulong)group.TasksOn(candidate) < group.Request.MaxReplicasPerNode;
+
+    private static bool HasSlot(SpecialNodes group, Candidate candidate) => candidate.Usage.Tasks < candidate.Slots;
+
+    private static ImmutableArray<NodeFilter> Of(FilterScope scope) => [.. All.Where(filter => filter.Scope == scope)];
+
+    public static string Nodes(int count) => count == 1 ? "1 node" : $"{count} nodes";
+}

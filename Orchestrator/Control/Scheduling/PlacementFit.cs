@@ -1,0 +1,35 @@
+using Orchestrator.Core.Scheduling;
+
+namespace Orchestrator.Control.Scheduling;
+
+/// <summary>Whether a node is meant for the tasks of a spec, whatever room it has.</summary>
+internal static class PlacementFit
+{
+    /// <returns>why they are not to be there; null when they may</returns>
+    public static string? ReasonAgainst(Node node, ServiceSpec spec)
+    {
+        var name = node.Description.Hostname;
+        if (node.Spec.Availability == Availability.Drain)
+            return $"node {name} is drained";
+        if (SecurityFilters.Excludes(spec.Restrictions, node))
+            return $"node {name} runs tasks as processes, which needs the permission \"use process-runtime\"";
+        if (FirstUnmet(node, spec) is { } unmet)
+            return $"node {name} does not meet {unmet}";
+        return HasPlatform(node, spec) ? null : $"node {name} has an unsupported platform";
+    }
+
+    /// <summary>The spec's constraints let its tasks be there.</summary>
+    public static bool Allows(Node node, ServiceSpec spec) => FirstUnmet(node, spec) is null && HasPlatform(node, spec);
+
+    private static string? FirstUnmet(Node node, ServiceSpec spec)
+    {
+        foreach (var constraint in ParsedConstraints.Of(spec).Hard)
+            if (constraint?.Holds(node) != true)
+                return constraint?.Text ?? "an invalid constraint";
+        return null;
+    }
+
+    private static bool HasPlatform(Node node, ServiceSpec spec) =>
+        spec.Template.Placement is not { } placement
+        || Platforms.MatchAny(placement.Platforms, node.Description.Platform);
+}

@@ -1,0 +1,67 @@
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Scheduling;
+
+/// <summary>
+/// A node under memory pressure takes only the replacements of its own tasks that no other node can run. Without that
+/// exception, a single node or the node of a database could neither restart its tasks nor update a leaking one.
+/// </summary>
+internal sealed class PressureAllowance(StateSnapshot state, CandidateTable table)
+{
+    /// <summary>A replacement may itself be replaced while it waits for a node.</summary>
+    private const int MaxChain = 8;
+
+    /// <summary>By node id: how many tasks of the service may be there.</summary>
+    private Dictionary<string, int>? _limits;
+
+    public static NodeFilter Filter { get; } = new(
+        "memory pressure", FilterScope.Group,
+        static (group, candidate) =>
+            MemoryPressure.Of(candidate.Node) is null || group.Pressure?.Admits(group, candidate) == true,
+        static (_, count) => $"memory pressure on {NodeFilters.Nodes(count)}")
+    {
+        Wakes = WakeEvents.NodeLabels | WakeEvents.TaskPlaced, // a placement may fill the last other node
+        Detail = static (_, candidate) => new RefusalDetail(
+            $"the node is under memory pressure: {MemoryPressure.Of(candidate.Node)}",
+            "free memory on the node, or lower its --min-free-memory"),
+    };
+
+    private bool Admits(SpecialNodes group, Candidate candidate) =>
+        group.TasksOn(candidate) < (_limits ??= LimitsOf(group)).GetValueOrDefault(candidate.Node.Key);
+
+    private Dictionary<string, int> LimitsOf(SpecialNodes group)
+    {
+        var limits = new Dictionary<string, int>(StringComparer.Ordinal);
+        bool? hasAlternative = null;
+        foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnplaced))
+            if (PredecessorOf(task) is { NodeId: { } node, Eviction: null }
+                && (IsBound(task, node, group) || !(hasAlternative ??= HasAlternative(group))))
+                limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
+        foreach (var (node, count) in state.PlacedOf(group.Request.Service))
+            if (limits.TryGetValue(node, out var replacements))
+                limits[node] = replacements + count;
+        return limits;
+    }
+
+    private ServiceTask? PredecessorOf(ServiceTask? task)
+    {
+        for (var step = 0; step < MaxChain && task is { NodeId: null }; step++)
+            task = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
+        return task;
+    }
+
+    private bool IsBound(ServiceTask task, NodeId node, SpecialNodes group) =>
+        task.OnlyNode is not null || !group.Request.Dependencies.IsEmpty
+        || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)));
+
+    private bool HasAlternative(SpecialNodes group)
+    {
+        foreach (var candidate in table.All)
+            if (MemoryPressure.Of(candidate.Node) is null && NodeFilters.Fixed.PassAll(group, candidate)
+                && NodeFilters.Room.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate))
+                return true;
+        return false;
+    }
+}

@@ -1,0 +1,61 @@
+using Orchestrator.Control.Scheduling.Loads;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Scheduling.Rebalancing;
+
+/// <summary>Chooses the tasks that leave hot nodes: the hottest node first, and there the largest task.</summary>
+/// <param name="services">the services with the usage strategy whose tasks may move</param>
+internal sealed class HotNodeRelief(
+    StateSnapshot state, RebalancingRun run, RebalanceScope scope, IReadOnlyDictionary<ServiceId, Service> services,
+    DateTimeOffset now)
+{
+    // Each attempt reads all tasks of a service, so their number is bounded.
+    private const int MaxTasksPerNode = 8;
+    private const int MaxFailedNodes = 32;
+
+    private readonly HashSet<Candidate> _exhausted = [];
+    private int _failed;
+
+    /// <summary>Hottest first, after the moves that are planned or under way.</summary>
+    public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All.ToArray()
+        .Where(node => node.Node.IsReady && node.Load!.Reading.Sample is not null)
+        .Select(node => (Node: node, Score: node.Load!.LowScoreWith(default)))
+        .Where(hot => hot.Score >= LoadMove.Hot).OrderByDescending(hot => hot.Score);
+
+    /// <returns>null if no move clearly lowers a hot node</returns>
+    public TaskMove? NextMove()
+    {
+        foreach (var (node, score) in HotNodes(run.Nodes))
+        {
+            if (_failed >= MaxFailedNodes)
+                break;
+            if (_exhausted.Contains(node) || scope.LoadSources?.Contains(node.Node.Id) == false)
+                continue;
+            var tasks = LargestFirst(node, score);
+            foreach (var task in tasks)
+                if (run.Relieve(services[task.ServiceId], task, node) is { } move)
+                    return move;
+            _exhausted.Add(node);
+            _failed += tasks.Length > 0 ? 1 : 0;
+        }
+        return null;
+    }
+
+    private ServiceTask[] LargestFirst(Candidate node, long score)
+    {
+        var (load, tasks) = (node.Load!, state.TasksOn(node.Node.Id));
+        var found = new List<(ServiceTask Task, long After)>();
+        foreach (var sample in load.Reading.Sample!.Report.Tasks)
+            if (tasks.GetValueOrDefault(sample.TaskId.Value) is { } task && services.ContainsKey(task.ServiceId)
+                && run.MayMove(task) && NodeReading.HasRunSince(task, now - scope.MinAge)
+                && state.SharersOf(task.Id).Count == 0
+                && load.LowScoreWithout(LoadVector.Of(sample.Rates)) is var after
+                && LoadMove.IsWorthRestart(score, after, node.Usage.Tasks))
+                found.Add((task, after));
+        // The largest tasks may all be too large for any target, so the attempts cover every size.
+        ServiceTask[] sorted = [.. found.OrderBy(one => one.After).ThenBy(one => one.Task.Key, StringComparer.Ordinal)
+            .Select(one => one.Task)];
+        var step = (sorted.Length + MaxTasksPerNode - 1) / MaxTasksPerNode;
+        return [.. sorted.Where((_, at) => at % step == 0)];
+    }
+}

@@ -1,0 +1,75 @@
+using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Scheduling.Rebalancing;
+
+/// <summary>Why the tasks of a service are not to be moved now, or not at all.</summary>
+internal static class MoveObstacle
+{
+    /// <returns>null when they may be</returns>
+    public static LeftAlone? Of(StateSnapshot state, Service service, bool withLocalData)
+    {
+        if (service.Spec.Mode.Kind != ModeKind.Replicated)
+            return new(service, "not a replicated service", Passes: false);
+        var strategy = SchedulingRequest.StrategyOf(service.Spec, state);
+        if (strategy is not (SchedulingStrategy.Spread or SchedulingStrategy.Usage))
+            return new(service,
+                $"its strategy is {strategy.ToString().ToLowerInvariant()}; only spread and usage can be rebalanced",
+                Passes: false);
+        if (!Dependencies.Of(service.Spec).IsEmpty)
+            return new(service, "its tasks follow the tasks whose network or volumes they share", Passes: false);
+        if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
+            .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
+            return new(service, "its tasks stay with local volumes; allow them to move with --volume-failover",
+                Passes: false);
+        if (!withLocalData && KeepsLocalData(state, service) is { } who)
+            return new(service, $"{who} keep local data that would not move with them: name the service "
+                + "explicitly to move them anyway", Passes: false);
+        return Unrest(state, service) is { } why ? new(service, why, Passes: true) : null;
+    }
+
+    /// <returns>which tasks do; null when none does</returns>
+    private static string? KeepsLocalData(StateSnapshot state, Service service)
+    {
+        if (HasLocalData(service.Spec.Template))
+            return "its tasks";
+        var followers = state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state));
+        return followers.Any(follower => HasLocalData(state.SpecOf(follower).Template))
+            ? "tasks that share its network or volumes"
+            : null;
+    }
+
+    private static bool HasLocalData(TaskTemplate template) => template.AllMounts().Any(mount => mount.Type switch
+    {
+        MountType.Bind => true,
+        MountType.Volume =>
+            mount.Source.Length > 0 && !mount.IsScratch() && !VolumeDrivers.IsRemote(mount.Volume?.Driver),
+        MountType.Tmpfs => false,
+    });
+
+    private static string? Unrest(StateSnapshot state, Service service)
+    {
+        if (service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused
+            or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
+            return "an update is in progress";
+        foreach (var task in state.TasksOf(service.Id).Values)
+            if (Unrest(state, service, task) is { } why)
+                return why;
+        return null;
+    }
+
+    private static string? Unrest(StateSnapshot state, Service service, ServiceTask task)
+    {
+        if (task.Desired > TaskState.Complete)
+            return task.Status.State.HoldsResources() && IsOnReadyNode(state, task) ? "some tasks are stopping" : null;
+        if (task.Eviction is not null)
+            return "some tasks are being moved";
+        if (task.Revision != service.TemplateRevision)
+            return "an update is in progress";
+        return task.Status.State is TaskState.Running or TaskState.Complete ? null : "not all tasks are running";
+    }
+
+    private static bool IsOnReadyNode(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } node && state.Node(node)?.IsReady == true;
+}

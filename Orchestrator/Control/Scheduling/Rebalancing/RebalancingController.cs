@@ -1,0 +1,105 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Scheduling.Rebalancing;
+
+/// <summary>
+/// Moves tasks of services that want it when nodes joined or came back: some at a time, when the nodes have settled.
+/// For services with the usage strategy, it also relieves nodes that stay hot.
+/// </summary>
+public sealed class RebalancingController : IController
+{
+    private const string All = "all";
+
+    /// <summary>Under way at once, over all services.</summary>
+    private const int Budget = 5;
+
+    /// <summary>More than the budget, so that noise in the order of hot nodes interrupts no observation.</summary>
+    private const int ObservedMoves = 50;
+
+    /// <summary>No node went or came for so long: one that comes back seldom comes alone.</summary>
+    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
+
+    /// <summary>Usage snapshots wake no controller, so the loads are polled.</summary>
+    private static readonly TimeSpan LoadCheckPeriod = TimeSpan.FromSeconds(30);
+
+    /// <summary>A task leaves a node for its load only if every check for this long found such a move.</summary>
+    private static readonly TimeSpan Sustained = TimeSpan.FromMinutes(2);
+
+    /// <summary>Limits how often one slot restarts when its load keeps changing.</summary>
+    private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(5);
+
+    /// <summary>Since when each node has had such a move. Not stored: a new leader observes for itself.</summary>
+    private Dictionary<NodeId, DateTimeOffset> _movableSince = [];
+
+    public string Name => "rebalancing";
+
+    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
+        change.Keys is not { } keys || keys.Any(key => Matters(key, change.Snapshot, before)) ? [All] : [];
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var (state, now) = (context.State, context.Now);
+        var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
+        var movableSince = _movableSince;
+        _movableSince = [];
+        if (services.Length == 0)
+            return new([], null);
+        if (LastChange(state, now) is { } last && last + Settling > now)
+            return new([], last + Settling);
+        var scope = new RebalanceScope(services, Budget, WithLocalData: false)
+        {
+            WithGivenUp = false, MinAge = MinAge,
+        };
+        Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
+        if (byUsage.Length > 0)
+            Observe(context, scope with { Services = byUsage, MaxMoves = ObservedMoves }, movableSince);
+        var sustained = _movableSince.Where(node => now - node.Value >= Sustained).Select(node => node.Key).ToHashSet();
+        var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
+        foreach (var move in plan.Moves)
+            _movableSince.Remove(move.From.Id);
+        return new(
+            [
+                .. plan.Moves.GroupBy(move => move.Service.Id)
+                    .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }),
+            ],
+            byUsage.Length > 0 ? now + LoadCheckPeriod
+            : plan.LeftAlone.Any(left => left.Passes) ? now + Settling
+            : EndOfRest(state, services, now));
+    }
+
+    private void Observe(ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
+    {
+        foreach (var move in Rebalancer.Plan(context.State, scope, context.Now, context.Usage).Moves)
+            if (move.DependsOnLoad)
+                _movableSince[move.From.Id] =
+                    before.TryGetValue(move.From.Id, out var since) && since < context.Now ? since : context.Now;
+    }
+
+    /// <summary>When the first task may be moved again of which a move was given up.</summary>
+    private static DateTimeOffset? EndOfRest(StateSnapshot state, Service[] services, DateTimeOffset now) => services
+        .SelectMany(service => state.TasksOf(service.Id).Values)
+        .Where(task => task.Desired == TaskState.Running).Select(task => task.StaysUntil)
+        .Where(until => until > now).Min();
+
+    /// <summary>A moment that is still to come is of a clock that was set back.</summary>
+    private static DateTimeOffset? LastChange(StateSnapshot state, DateTimeOffset now) => state.Nodes.Values
+        .Select(node => (DateTimeOffset?)node.Status.Since).Where(since => since <= now).Max();
+
+    private static bool Matters(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
+    {
+        Table.Clusters => now.Cluster?.Spec.Strategy == SchedulingStrategy.Usage
+            && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
+        Table.Nodes => IsOtherwise(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
+        Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
+        Table.Tasks => IsMoving(before, key.Key) && !IsMoving(now, key.Key),
+        _ => false,
+    };
+
+    private static bool IsOtherwise(Node? now, Node? before) => now is not null
+        && (now.Status.State != before?.Status.State || now.Spec.Availability != before.Spec.Availability);
+
+    private static bool IsMoving(StateSnapshot state, string task) => state.Tasks.TryGetValue(task, out var moving)
+        && moving.Eviction is { Gentle: true } && moving.Status.State.HoldsResources();
+}

@@ -1,0 +1,139 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Scheduling;
+
+/// <summary>
+/// Keeps the reservations and host ports of a task that an update or a volume hold has stopped, until its replacement
+/// is placed. They are derived from the state, and added to the table's usage for one decision.
+/// </summary>
+internal sealed class RetainedResources
+{
+    private readonly StateSnapshot _state;
+    private readonly CandidateTable _table;
+
+    /// <summary>By the service whose tasks may use them.</summary>
+    private readonly Dictionary<ServiceId, List<Retained>> _byService = [];
+
+    private readonly List<Retained> _lent = [];
+    private readonly HashSet<TaskId> _placed = [];
+
+    private RetainedResources(StateSnapshot state, CandidateTable table) => (_state, _table) = (state, table);
+
+    public bool IsEmpty => _byService.Count == 0;
+
+    public static RetainedResources AddTo(CandidateTable table, StateSnapshot state)
+    {
+        var retained = new RetainedResources(state.Unscoped, table);
+        retained.Read();
+        return retained;
+    }
+
+    /// <returns>the stopped task whose resources this unplaced task may take over; null if there is none</returns>
+    public static ServiceTask? PredecessorOf(StateSnapshot state, ServiceTask task)
+    {
+        if (task is not { NodeId: null, Run: 0, Restart: { } restart }
+            || state.Task(restart.Replaces) is not { NodeId: not null, Desired: TaskState.Shutdown } old)
+            return null;
+        foreach (var stopped in AvailabilityGate.WithOwners(state, old))
+        {
+            var next = stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
+            var isUpdated = next is not null && next != stopped.Revision
+                && stopped is { Eviction: null, Desired: TaskState.Shutdown };
+            if (isUpdated || VolumeHolds.HasStopped(state, stopped))
+                return old;
+        }
+        return null;
+    }
+
+    /// <summary>Frees the resources of a service's replacements until the next call, so that they can be placed.
+    /// </summary>
+    /// <param name="isDue">whether the replacement is about to be placed</param>
+    public void LendTo(ServiceId service, Func<ServiceTask, bool> isDue)
+    {
+        foreach (var one in _lent.Where(one => !_placed.Contains(one.For.Id)))
+            Count(one, true);
+        _lent.Clear();
+        foreach (var one in _byService.GetValueOrDefault(service) ?? [])
+        {
+            if (!one.IsCounted || one.For.NodeId is not null || !isDue(one.For))
+                continue;
+            Count(one, false);
+            _lent.Add(one);
+        }
+    }
+
+    public void NotePlaced(ServiceTask task)
+    {
+        if (_lent.Count > 0)
+            _placed.Add(task.Id);
+    }
+
+    /// <summary>A stopped task still counts for its service's limit per node and its anti-affinity.</summary>
+    public void AddClaimsTo(SpecialNodes group)
+    {
+        if (_byService.TryGetValue(group.Request.Service, out var all))
+            foreach (var one in all.Where(one => one.IsCounted && one.For.ServiceId == group.Request.Service))
+                group.AddClaim(one.Node);
+    }
+
+    private void Read()
+    {
+        var moves = _state.All(StoredKinds.VolumeMoves).Values.Where(IsInterrupting).ToList();
+        foreach (var move in moves.Where(move => move.IsBeforeSwitch))
+            foreach (var task in _state.TasksOn(move.Source).Values)
+                if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
+                    Add(task, task, move.Target);
+        foreach (var task in _state.UnplacedTasks)
+        {
+            if (task.Restart is null || PredecessorOf(_state, task) is not { } old || !old.Status.State.IsTerminal())
+                continue;
+            var move = MoveOf(moves, old);
+            Add(task, old, move?.Target);
+            // A move that fails returns to its source.
+            if (move is null || move.IsBeforeSwitch)
+                Add(task, old, old.NodeId);
+        }
+    }
+
+    /// <summary>
+    /// A trial of the switch counts the moving tasks itself. Its state has no held source, although the move's phase is
+    /// unchanged.
+    /// </summary>
+    private bool IsInterrupting(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
+        || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(
+            copy => copy is { IsActive: true, Hold.StopsTasks: true } && copy.Hold.Operation == move.Id));
+
+    private VolumeMove? MoveOf(List<VolumeMove> moves, ServiceTask task) => moves.Find(move => IsMovedBy(move, task));
+
+    private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
+        && AvailabilityGate.WithOwners(_state, task).SelectMany(one => VolumeMounts.Of(_state, one))
+            .Any(mount => move.Volumes.Contains(mount.Name));
+
+    private void Add(ServiceTask task, ServiceTask stopped, NodeId? id)
+    {
+        if (id is null || _table.Find(id.Value.Value) is not { } node
+            || !PlacementFit.Allows(node.Node, _state.SpecOf(task)))
+            return;
+        var retained = new Retained(task, stopped, node);
+        Count(retained, true);
+        // A sidecar's resources must not keep out the task that it waits for.
+        foreach (var owner in AvailabilityGate.WithOwners(_state, stopped))
+            if (!_byService.TryAdd(owner.ServiceId, [retained]))
+                _byService[owner.ServiceId].Add(retained);
+    }
+
+    private void Count(Retained one, bool isCounted)
+    {
+        one.IsCounted = isCounted;
+        one.Node.Usage = one.Node.Usage.WithTask(_state.SpecOf(one.Stopped), one.Stopped, isCounted ? +1 : -1);
+        _table.Journal.Add(one.Node.Index);
+    }
+
+    /// <param name="For">the replacement, or the moving task itself until it has ended</param>
+    private sealed record Retained(ServiceTask For, ServiceTask Stopped, Candidate Node)
+    {
+        public bool IsCounted { get; set; }
+    }
+}

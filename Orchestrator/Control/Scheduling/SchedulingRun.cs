@@ -1,0 +1,312 @@
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Scheduling.Locality;
+using Orchestrator.Control.Scheduling.Preemption;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Scheduling;
+
+/// <summary>One pass over the waiting tasks; what it places counts at once for what it places next.</summary>
+internal sealed class SchedulingRun(
+    StateSnapshot state, RunNetworks networks, NodePools pools, DateTimeOffset now, ulong seed)
+{
+    private readonly CandidateTable _table = pools.Table;
+    private readonly Neighbours _neighbours = new(state, pools.Table);
+    private readonly Preemptions _preemptions = new(state, pools.Table, now);
+    private readonly Dictionary<TaskId, Nomination> _nominations = [];
+    private readonly Dictionary<int, string> _refused = [];
+    private readonly Dictionary<int, TaskGrant> _grants = [];
+    private readonly Dictionary<int, ImmutableArray<NetworkAddress>> _addresses = [];
+    private readonly Dictionary<int, ImmutableArray<Volume>> _volumes = [];
+    private Candidate?[] _nodes = [];
+    private DateTimeOffset? _wakeAt;
+
+    /// <inheritdoc cref="Scheduler.StackDelay"/>
+    public TimeSpan StackDelay { get; init; }
+
+    public VolumeLocator Volumes => field ??= new(state, now);
+
+    public RetainedResources Retained { get; } = RetainedResources.AddTo(pools.Table, state);
+
+    public DateTimeOffset Now => now;
+
+    public CandidateTable Table => _table;
+
+    public Preemptions Preemptions => _preemptions;
+
+    /// <summary>Once set, it collects the tasks that fit nowhere, and the caller decides about preemption.</summary>
+    public List<BlockedTasks>? Blocked { get; set; }
+
+    public bool IsPlaced(int at) => _nodes[at] is not null;
+
+    public string? ReasonOf(int at) => _refused.GetValueOrDefault(at);
+
+    public void Refuse(int at, string reason) => _refused[at] = reason;
+
+    public void Nominate(TaskId task, Nomination nomination) => _nominations[task] = nomination;
+
+    public void WakeAt(DateTimeOffset moment) => _wakeAt = _wakeAt < moment ? _wakeAt : moment;
+
+    /// <summary>Asks for another decision at the moment if it has not come yet.</summary>
+    public bool IsDue(DateTimeOffset moment)
+    {
+        if (moment > now)
+            WakeAt(moment);
+        return moment <= now;
+    }
+
+    /// <summary>Places tasks of one service and revision; when one does not fit, none of those after it does.</summary>
+    /// <param name="tasks">all that wait, the same at every call</param>
+    /// <returns>what could let those fit that do not; none when all are placed</returns>
+    public WakeEvents Place(ServiceTask[] tasks, TaskGroup these)
+    {
+        if (Retained.IsEmpty)
+            return PlaceGroup(tasks, these);
+        var service = these.Request.Service;
+        var due = tasks[these.From..these.To].Where(task => task.Restart is not null && Volumes.HoldOf(task) is null)
+            .Select(task => task.Id).ToHashSet();
+        Retained.LendTo(service, task => task.ServiceId == service ? due.Contains(task.Id) : due.Count > 0);
+        var wakes = PlaceGroup(tasks, these);
+        // Retained resources become free without the end of a task.
+        return wakes.HasFlag(WakeEvents.TaskEnds) ? wakes | WakeEvents.TaskPlaced | WakeEvents.Volumes : wakes;
+    }
+
+    private WakeEvents PlaceGroup(ServiceTask[] tasks, TaskGroup these)
+    {
+        Array.Resize(ref _nodes, tasks.Length);
+        var needed = these.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(these.Request);
+        var group = these.IsWholeService
+            ? new SpecialNodes(these.Request, _table, _neighbours, networks)
+            : StandingOf(these.Request);
+        if (tasks[these.From].OnlyNode is not null)
+            return PlaceEachOnItsNode(tasks, these, group, needed);
+        for (var at = these.From - these.Earlier; at < these.To; at++)
+            if (MovedFrom(tasks[at]) is { } node)
+                group.AddLeaving(node.Value);
+        if (Volumes.AppliesTo(these.Request.Service, these.Request.Spec))
+            return PlaceWithData(tasks, these, group, needed);
+        var place = PlacementOf(group, these);
+        for (var next = these.From; next < these.To; next++)
+        {
+            if (IsPossible(group) && place() is { } node)
+            {
+                Note(tasks, next, node, group, needed);
+                continue;
+            }
+            var reason = RefusalReason.Of(group, _table);
+            Block(tasks, [.. Enumerable.Range(next, these.To - next)], these.Priority, group, reason.Text);
+            return reason.Wakes;
+        }
+        return WakeEvents.None;
+    }
+
+    /// <summary>Tasks with data are placed first, so that the others are spread around them.</summary>
+    private WakeEvents PlaceWithData(
+        ServiceTask[] tasks, TaskGroup these, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+    {
+        if (Volumes.HasNewVolume(tasks[these.From]) && WaitsForStack(these.Request.Spec))
+            return WakeEvents.None;
+        var wakes = WakeEvents.None;
+        var free = Enumerable.Range(these.From, these.To - these.From).Where(at => !DecideByData(at)).ToList();
+        if (free.Count == 0)
+            return wakes;
+        var place = PlacementOf(group, these);
+        var (bound, refused) = (new List<int>(), new List<int>());
+        foreach (var at in free)
+            if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
+                bound.Add(at); // an earlier task of this loop has bound the volume that they share
+            else if (refused.Count == 0 && IsPossible(group) && place() is { } node)
+                Note(tasks, at, node, group, needed);
+            else
+                refused.Add(at);
+        if (refused.Count > 0)
+        {
+            var reason = RefusalReason.Of(group, _table);
+            wakes |= reason.Wakes | WakeEvents.Volumes;
+            Block(tasks, [.. refused], these.Priority, group, reason.Text);
+        }
+        bound.ForEach(at => DecideByData(at));
+        return wakes;
+
+        // Places or refuses the task; false if it may go to any node.
+        bool DecideByData(int at)
+        {
+            var data = group.Data = Volumes.Locate(tasks[at]);
+            var nodes = data.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
+            if (nodes.Where(node => Takes(node, tasks[at], group)).MinBy(group.RankOf) is { } best)
+            {
+                _table.Journal.Add(best.Index);
+                group.Place(best);
+                Note(tasks, at, best, group, needed);
+            }
+            else if (!data.Required.IsEmpty)
+            {
+                var reason = data.Refusal(group, _table);
+                wakes |= reason.Wakes;
+                if (nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only)
+                    Block(tasks, [at], these.Priority, group, reason.Text, only);
+                else
+                    _refused.Add(at, reason.Text);
+            }
+            else if (nodes.FirstOrDefault(node => IsFreeSoon(node, tasks[at], group)) is { } last)
+            {
+                wakes = WakeEvents.All;
+                _refused.Add(at, RefusalReason.OnItsNode(group, last).Text);
+            }
+            group.Data = DataLocation.Anywhere;
+            return _nodes[at] is not null || _refused.ContainsKey(at);
+        }
+    }
+
+    private bool Takes(Candidate node, ServiceTask task, SpecialNodes group) =>
+        NodeFilters.All.FirstRefusal(group, node) is not { } refusal
+        || (IsWaivedOnReturn(refusal) && VolumeDrains.MayReturn(state, node.Node, task)
+            && NodeFilters.All.RemoveAll(IsWaivedOnReturn).PassAll(group, node));
+
+    private static bool IsWaivedOnReturn(NodeFilter filter) => filter.Name is "ready" or "disk";
+
+    /// <summary>
+    /// The slot's last node is worth waiting for: it has only missed a heartbeat, or the task's own predecessor is in
+    /// the way.
+    /// </summary>
+    private bool IsFreeSoon(Candidate node, ServiceTask task, SpecialNodes group) =>
+        Volumes.LastRunOf(task)?.Eviction is null && Volumes.LastNodeOf(task) == node.Node.Id
+        && (node.Node.Status.State == NodeState.Unknown
+            || (Volumes.HasPredecessorOn(node.Node.Id, task) && NodeFilters.Fixed.PassAll(group, node)
+                && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst));
+
+    private bool WaitsForStack(ServiceSpec spec)
+    {
+        // The creation time comes from another manager's clock, which may be far ahead.
+        if (VolumeSharing.LastAdditionToStack(state, spec) is not { } added || (now - added).Duration() >= StackDelay)
+            return false;
+        WakeAt(added + StackDelay);
+        return true;
+    }
+
+    /// <summary>Tasks that have one node to go to: what refuses one says nothing of the others.</summary>
+    private WakeEvents PlaceEachOnItsNode(
+        ServiceTask[] tasks, TaskGroup these, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+    {
+        var wakes = WakeEvents.None;
+        for (var next = these.From; next < these.To; next++)
+        {
+            if (Volumes.HoldOf(tasks[next]) is { } held)
+            {
+                wakes |= WakeEvents.Volumes;
+                _refused.Add(next, held.Refusal(group, _table).Text);
+                continue;
+            }
+            var node = _table.Find(tasks[next].OnlyNode!.Value.Value);
+            if (node is not null && NodeFilters.All.FirstRefusal(group, node) is null)
+            {
+                _table.Journal.Add(node.Index);
+                group.Place(node);
+                Note(tasks, next, node, group, needed);
+                continue;
+            }
+            var reason = RefusalReason.OnItsNode(group, node);
+            wakes |= reason.Wakes;
+            // Nobody is pushed out for a task whose node is gone.
+            if (node is null)
+                _refused.Add(next, reason.Text);
+            else
+                Block(tasks, [next], these.Priority, group, reason.Text, node);
+        }
+        return wakes;
+    }
+
+    /// <param name="needed">services that the group shares something of; null for none</param>
+    private void Note(
+        ServiceTask[] tasks, int at, Candidate node, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+    {
+        _nodes[at] = node;
+        Retained.NotePlaced(tasks[at]);
+        if (group.LastGrant is { } grant)
+            _grants.Add(at, grant);
+        if (!group.Request.Networks.IsEmpty)
+            _addresses.Add(at, networks.Take(group.Request.Networks));
+        if (group.Request.Spec.Template.HasMounts())
+            _volumes.Add(at, Volumes.Bind(tasks[at], node.Node));
+        if (needed is not null)
+            _preemptions.Keep(node, needed);
+        _neighbours.Placed.Add(tasks[at], node.Index);
+    }
+
+    /// <summary>Nothing refuses the group on all nodes: any one tells.</summary>
+    private bool IsPossible(SpecialNodes group) =>
+        _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
+
+    /// <summary>Refuses tasks that fit nowhere, and preempts others for them if they may.</summary>
+    /// <param name="only">the node that they must go to; null for any</param>
+    private void Block(
+        ServiceTask[] tasks, int[] indexes, Priority priority, SpecialNodes group, string reason,
+        Candidate? only = null)
+    {
+        foreach (var at in indexes)
+            _refused.Add(at, reason);
+        if ((Blocked is null && !priority.MayEvict) || !IsPossible(group))
+            return;
+        var who = new Preemptor(group, priority, _neighbours.NeededBy(group.Request))
+        {
+            Only = only, HasQueue = Blocked is not null,
+        };
+        var blocked = Array.ConvertAll(indexes, at => tasks[at]);
+        if (Blocked is not null)
+            Blocked.Add(new BlockedTasks(who, blocked, indexes, reason));
+        else
+            foreach (var (at, text) in indexes.Zip(_preemptions.MakeRoom(who, blocked, reason)))
+                _refused[at] = text;
+    }
+
+    public SchedulingDecision ToDecision(ServiceTask[] tasks)
+    {
+        Array.Resize(ref _nodes, tasks.Length); // when nothing was tried it is still empty
+        var placed = ImmutableArray.CreateBuilder<Placed>(tasks.Length);
+        var refused = ImmutableArray.CreateBuilder<Refused>(_refused.Count);
+        for (var at = 0; at < tasks.Length; at++)
+            if (_nodes[at] is { } node)
+                placed.Add(new Placed(tasks[at], node.Node, _grants.GetValueOrDefault(at))
+                {
+                    Addresses = _addresses.GetValueOrDefault(at, []),
+                    Volumes = _volumes.GetValueOrDefault(at, []),
+                });
+            else if (_refused.TryGetValue(at, out var reason))
+                refused.Add(new Refused(tasks[at], reason)
+                {
+                    Nomination = _nominations.GetValueOrDefault(tasks[at].Id),
+                });
+        return new(placed.DrainToImmutable(), refused.ToImmutable())
+        {
+            Preempted = [.. _preemptions.Made], WakeAt = _wakeAt,
+        };
+    }
+
+    /// <summary>As the next task of the group finds the nodes.</summary>
+    public SpecialNodes StandingOf(SchedulingRequest request)
+    {
+        var group = new SpecialNodes(request, _table, _neighbours, networks).Read(state, now);
+        foreach (var (_, node) in _neighbours.Placed.Of(request.Service))
+            group.AddTasks(_table[node].Node.Key, 1);
+        _preemptions.AddClaimsTo(group);
+        Retained.AddClaimsTo(group);
+        return group;
+    }
+
+    /// <summary>Where the task that this one is to replace still runs, when that one moves.</summary>
+    private NodeId? MovedFrom(ServiceTask task) => task.Restart is { } restart
+        && state.Task(restart.Replaces) is { Eviction.Gentle: true } moved && moved.Status.State.HoldsResources()
+            ? moved.NodeId
+            : null;
+
+    private Func<Candidate?> PlacementOf(SpecialNodes group, TaskGroup these)
+    {
+        if (group.Request.Strategy == SchedulingStrategy.Random)
+            return new RandomPlacement(group, _table, seed + ((ulong)these.Earlier << 32)).PlaceNext;
+        return new RankedPlacement(group, pools.For(group), _table).PlaceNext;
+    }
+}
+
+/// <summary>Equal tasks that fit nowhere now.</summary>
+/// <param name="Indexes">their positions among all waiting tasks</param>
+internal sealed record BlockedTasks(Preemptor Who, ServiceTask[] Tasks, int[] Indexes, string Reason);

@@ -1,0 +1,57 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Secrets;
+
+/// <summary>The secrets and configs that a service names. Pure.</summary>
+public static class ServiceFiles
+{
+    public static IEnumerable<FileReference> NamedBy(ServiceSpec spec) =>
+        spec.Template.AllSecrets().Concat(spec.Template.AllConfigs());
+
+    public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
+        state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
+
+    /// <summary>The spec with each of its references as <paramref name="change"/> has it.</summary>
+    public static ServiceSpec With(ServiceSpec spec, Func<FileReference, FileReference> change) =>
+        Replaced(spec, references => [.. references.Select(change)]);
+
+    public static ServiceSpec Without(ServiceSpec spec) => Replaced(spec, _ => []);
+
+    private static ServiceSpec Replaced(
+        ServiceSpec spec, Func<ImmutableArray<FileReference>, ImmutableArray<FileReference>> change) =>
+        !spec.Template.NamesFiles() ? spec : spec with
+        {
+            Template = spec.Template.MapContainers(container => container with
+            {
+                Secrets = change(container.Secrets), Configs = change(container.Configs),
+            }),
+        };
+
+    public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) =>
+        Found(spec.Template.AllSecrets(), state.Secrets)
+            .Concat(Found(spec.Template.AllConfigs(), state.Configs)).OfType<TaskFile>();
+
+    /// <summary>Clients name each by its id and its name, and mean nothing else.</summary>
+    /// <returns>for the user: which are not there; null when all are</returns>
+    public static string? ProblemOf(StateSnapshot state, ServiceSpec spec) =>
+        ProblemOf("secret", spec.Template.AllSecrets(), state.Secrets)
+        ?? ProblemOf("config", spec.Template.AllConfigs(), state.Configs);
+
+    private static string? ProblemOf<T>(
+        string kind, ImmutableArray<FileReference> named, SortedMap<T> table) where T : TaskFile
+    {
+        string[] missing =
+        [
+            .. named.Zip(Found(named, table)).Where(pair => pair.First.Name != pair.Second?.Name)
+                .Select(pair => pair.First.Name).Distinct(),
+        ];
+        return missing.Length == 0
+            ? null
+            : $"{kind}{(missing.Length == 1 ? "" : "s")} not found: {string.Join(", ", missing)}";
+    }
+
+    private static IEnumerable<TaskFile?> Found<T>(
+        ImmutableArray<FileReference> named, SortedMap<T> table) where T : TaskFile =>
+        named.Select(one => table.GetValueOrDefault(one.Id.Value));
+}

@@ -1,0 +1,21 @@
+using System.Diagnostics.CodeAnalysis;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.ServiceNames;
+
+/// <summary>Allocates the virtual addresses of service names. Pure.</summary>
+internal static class ServiceNameAddresses
+{
+    /// <param name="growth">see <see cref="ServiceClaims.TryAllocateGrowing"/></param>
+    public static bool TryFind(
+        StateSnapshot state, SwarmNetwork network, string owner, [NotNullWhen(true)] out NetworkAddress? address,
+        out ImmutableArray<Change> growth)
+    {
+        growth = [];
+        if (FreeAddress.TryFind(state, network, owner, out address))
+            return true;
+        growth = NetworkGrowth.Of(state.Unscoped, [network]);
+        return growth is [{ Value: SwarmNetwork grown }, ..] && FreeAddress.TryFind(state, grown, owner, out address);
+    }
+}

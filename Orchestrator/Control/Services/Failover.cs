@@ -1,0 +1,51 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Replaces the tasks of a node that is down, but gives each one up only when its replacement runs. Until then the task
+/// is on standby: still wanted in the store, and ignored by the other steps. If the node returns first, the slot has
+/// two wanted tasks and <see cref="Scaling.KeepOneInEach"/> keeps the one that runs.
+/// </summary>
+internal static class Failover
+{
+    public static void Apply(TaskPlan plan, UpdateProgress progress)
+    {
+        ServiceTask[] lost = [.. plan.Wanted.Where(task => IsToReplace(plan, task))];
+        if (lost.Length == 0)
+            return;
+        var ids = lost.Select(task => task.Id).ToHashSet();
+        var others = plan.Wanted.Where(task => !ids.Contains(task.Id)).ToLookup(progress.SlotOf);
+        foreach (var slot in lost.GroupBy(progress.SlotOf))
+        {
+            var isTakenOver = others[slot.Key].Any(other => HasTakenOver(progress, other));
+            foreach (var task in slot)
+                if (!isTakenOver && MayReturn(plan.State, task))
+                    plan.PutOnStandby(task);
+                else
+                    plan.Desire(task, TaskState.Shutdown);
+            if (others.Contains(slot.Key))
+                continue;
+            var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
+            plan.Rewrite(newest);
+            Replacement.CreateFor(plan, progress, newest, Replacement.Move(newest, plan.Now));
+        }
+    }
+
+    private static bool IsToReplace(TaskPlan plan, ServiceTask task) =>
+        task.OnlyNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
+        && NodeFitness.MustLeave(plan, task);
+
+    /// <summary>A writer may have changed the data before it passes its health check.</summary>
+    private static bool HasTakenOver(UpdateProgress progress, ServiceTask task) =>
+        task.Status.State is TaskState.Running or TaskState.Complete
+        || (task.Status.State == TaskState.Starting && progress.IsSingleWriter(task));
+
+    /// <summary>An exclusive task is replaced only after its node has stopped it.</summary>
+    private static bool MayReturn(StateSnapshot state, ServiceTask task) =>
+        task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { Gentle: true } }
+        && state.Node(task.NodeId!.Value) is { Spec.Availability: not Availability.Drain, Status.HasLeft: false }
+        && !ServiceOptions.Exclusive.Of(state.SpecOf(task));
+}

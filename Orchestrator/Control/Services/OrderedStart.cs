@@ -1,0 +1,32 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Holds back the first start of each slot of an <see cref="IdentityOptions.Ordered"/> service. Later starts never
+/// wait: the members of a quorum become ready only together.
+/// </summary>
+internal static class OrderedStart
+{
+    /// <summary>Its slot has never been allowed to start. Meaningful only in an ordered service.</summary>
+    public static bool AwaitsTurn(ServiceTask task) => task.Desired == TaskState.Ready && IsFirst(task);
+
+    /// <summary>No earlier task of its slot was allowed to start.</summary>
+    public static bool IsFirst(ServiceTask task) => task.Restart is null or { IsFirstStart: true };
+
+    /// <summary>The lowest slot that is not ready; <see cref="int.MaxValue"/> if all are.</summary>
+    public static int Turn(StateSnapshot state, IEnumerable<ServiceTask> wanted) =>
+        wanted.GroupBy(task => task.Slot)
+            .Where(slot => !slot.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task)))
+            .Select(slot => slot.Key).DefaultIfEmpty(int.MaxValue).Min();
+
+    /// <returns>null if the task does not wait for a lower slot</returns>
+    public static string? ReasonToWait(StateSnapshot state, Service service, ServiceTask task) =>
+        IdentityOptions.Ordered.Of(service.Spec) && AwaitsTurn(task)
+        && Turn(state, state.TasksOf(service.Id).Values.Where(one => one.Desired <= TaskState.Complete)) is var turn
+        && turn < task.Slot
+            ? $"waiting for {service.Spec.Name}.{turn} to be ready"
+            : null;
+}

@@ -1,0 +1,78 @@
+using Orchestrator.Control.Pods;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Ends what can never run, forgets what is over, and keeps a short history of each slot.</summary>
+internal static class Reaper
+{
+    public static void Apply(TaskPlan plan, int historyLimit)
+    {
+        foreach (var task in plan.Tasks)
+        {
+            if (IsHomeless(plan, task))
+                plan.Observe(task, TaskState.Orphaned, "the node was removed");
+            else if (IsOrphan(plan, task))
+                plan.Observe(task, TaskState.Orphaned, "the node has been down for too long");
+            else if (task.Desired >= TaskState.Shutdown && task.Status.State < TaskState.Assigned)
+                plan.Observe(task, TaskState.Shutdown, "stopped before it was scheduled");
+        }
+        foreach (var task in plan.Tasks.Where(task => task.Desired == TaskState.Remove && IsOver(task)))
+            plan.Delete(task);
+        // Most services have no history, and are looked at whenever one of their tasks says something.
+        if (historyLimit >= 0 && plan.Tasks.Any(IsHistory))
+            foreach (var slot in plan.Tasks.GroupBy(task => task.Place))
+                TrimHistory(plan, slot, historyLimit);
+    }
+
+    private static void TrimHistory(TaskPlan plan, IEnumerable<ServiceTask> slot, int limit)
+    {
+        var newestFirst = slot.OrderByDescending(task => task.Meta.CreatedAt)
+            .ThenBy(task => task.Id.Value, StringComparer.Ordinal).ToLookup(task => task.Desired <= TaskState.Complete);
+        var (wanted, past) = (newestFirst[true], newestFirst[false]);
+        // Why one has failed is worth more than that another was replaced.
+        var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
+        foreach (var old in bestFirst.Skip(limit - wanted.Count()))
+            if (IsHistory(old) && !IsNeededForReturn(plan, old, wanted))
+                plan.Delete(old);
+    }
+
+    /// <summary>
+    /// <see cref="VolumeDrains.MayReturn"/> and the scheduler's filter for memory pressure read the row until the
+    /// replacement is placed.
+    /// </summary>
+    private static bool IsNeededForReturn(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> wanted) =>
+        wanted.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
+        && (wanted.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
+            || (old.NodeId is { } id && plan.State.Node(id) is { } node && MemoryPressure.Of(node) is not null));
+
+    private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;
+
+    private static bool IsHistory(ServiceTask task) => task.Desired > TaskState.Complete && IsOver(task);
+
+    private static bool IsOver(ServiceTask task) => task.Status.State.IsTerminal();
+
+    private static bool IsHomeless(TaskPlan plan, ServiceTask task) =>
+        !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
+
+    private static bool IsOrphan(TaskPlan plan, ServiceTask task)
+    {
+        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsOnStandby(task))
+            return false;
+        if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status }
+            || PodIdentity.AwaitsNode(plan.State, task))
+            return false;
+        var patience = Defaults.OrphanAfter;
+        if (task.Desired <= TaskState.Complete && plan.State.Service(task.ServiceId) is { } service)
+        {
+            if (Rescheduling.Of(service.Spec, plan.State.Cluster?.Spec) is not { } wait)
+                return false;
+            patience = wait > patience ? wait : patience;
+        }
+        var orphanAt = status.Since + patience;
+        if (orphanAt > plan.Now)
+            plan.WakeAt(orphanAt);
+        return orphanAt <= plan.Now;
+    }
+}

@@ -1,0 +1,77 @@
+using Orchestrator.Control.Nodes;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Replaces wanted tasks that ended, and those that have to leave their node.</summary>
+internal static class Replacement
+{
+    public static void Apply(TaskPlan plan, UpdateProgress progress)
+    {
+        var successors = progress.Successors();
+        foreach (var task in plan.Wanted)
+        {
+            var isFollowed = progress.IsLeaving(task) && successors.ContainsKey(progress.SlotOf(task));
+            if (isFollowed && (task.Status.State.IsTerminal() || NodeFitness.MustLeave(plan, task)))
+                plan.Desire(task, TaskState.Shutdown); // what is there to replace it is not made a second time
+            else if (task.Status.State.IsTerminal())
+                AfterEnd(plan, progress, task);
+            else if (NodeFitness.MustLeave(plan, task) || task.Eviction is { Gentle: false }
+                || progress.IsGivenUp(task))
+                Replace(plan, progress, task, Move(task, plan.Now));
+        }
+    }
+
+    /// <summary>What has ended stays so unless the policy wants it again, whatever becomes of its node.</summary>
+    private static void AfterEnd(TaskPlan plan, UpdateProgress progress, ServiceTask task)
+    {
+        if (task.Status.State == TaskState.Orphaned)
+            Replace(plan, progress, task, Move(task, plan.Now));
+        else if (Restarts.Next(task, Restarts.PolicyFor(plan.State, task)) is { } restart)
+            Restart(plan, progress, task, restart);
+    }
+
+    private static void Restart(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
+    {
+        // Another template is not to blame for what ended this one: it need not wait.
+        if (NodeFitness.MustLeave(plan, task) || progress.TemplateFor(task) != task.Revision)
+            Replace(plan, progress, task, Move(task, plan.Now));
+        else if (task.Status.State == TaskState.Rejected && restart.NotBefore > plan.Now)
+            // Its replacement would be prepared at once and be rejected just as fast: here the preparing has to wait.
+            plan.WakeAt(restart.NotBefore);
+        else
+            Replace(plan, progress, task, restart);
+    }
+
+    /// <summary>
+    /// New tasks where none is wanted yet. Each starts when the one before it is gone, whose ports and volumes it
+    /// needs.
+    /// </summary>
+    public static void Fill(TaskPlan plan, IEnumerable<TaskSlot> places, ulong template)
+    {
+        var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())
+            .ToLookup(task => task.Place);
+        foreach (var place in places)
+            plan.Create(
+                place, template, stopping[place].FirstOrDefault() is { } former ? Move(former, plan.Now) : null);
+    }
+
+    /// <summary>Not the task's fault: no delay, and its record of failures goes on unchanged.</summary>
+    internal static RestartRecord Move(ServiceTask task, DateTimeOffset now) => new()
+    {
+        Replaces = task.Id,
+        // A task that still waits for its delay goes on waiting elsewhere.
+        NotBefore = task.Restart is { } waiting && waiting.NotBefore > now ? waiting.NotBefore : now,
+        Failures = task.Restart?.Failures ?? 0,
+        Attempts = task.Restart?.Attempts ?? [],
+        Failed = task.Restart?.Failed ?? 0,
+    };
+
+    private static void Replace(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
+    {
+        plan.Desire(task, TaskState.Shutdown);
+        CreateFor(plan, progress, task, restart);
+    }
+
+    internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
+        plan.Create(task.Place, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureAt(task) });
+}

@@ -1,0 +1,541 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Traffic;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Replaces tasks that could go on: those of an older template, and those that are wanted on another node. A few slots
+/// at a time, as the service's update policy says; each has two tasks for a while, and the old one is not touched
+/// before the new one is prepared: an image that cannot be had stops no task.
+/// </summary>
+internal static class RollingUpdate
+{
+    /// <summary>How long a task that is to be moved waits for a node to go to.</summary>
+    private static readonly TimeSpan PlacementPatience = TimeSpan.FromMinutes(1);
+
+    /// <summary>After a move that came to nothing; what was in its way seldom goes within a moment.</summary>
+    private static readonly TimeSpan Rest = TimeSpan.FromMinutes(5);
+
+    /// <summary>The end of a removed service's task triggers no other service's reconciliation.</summary>
+    private static readonly TimeSpan PredecessorPoll = TimeSpan.FromMilliseconds(500);
+
+    public static void Apply(TaskPlan plan, UpdateProgress progress)
+    {
+        ServiceTask[] leaving = [.. plan.Wanted.Where(progress.IsLeaving)];
+        if (leaving.Length == 0)
+            return;
+        var parallelism = progress.Policy.Parallelism == 0 ? int.MaxValue : (long)progress.Policy.Parallelism;
+        var canary = progress.RoomForCanary;
+        var hasCanaryLimit = canary != long.MaxValue;
+        var successors = progress.Successors();
+        var underWay = plan.Wanted.Where(progress.IsMoving)
+            .Concat(leaving.Where(task => !progress.IsOutdated(task)
+                && successors.TryGetValue(progress.SlotOf(task), out var next) && !Runs(next)))
+            .Select(task => task.Place).Except(HeldResources.SurplusSlots(plan, progress, leaving)).Count();
+        var released = plan.WaitsFor is null
+            ? HeldResources.ToRelease(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
+            : [];
+        var room = parallelism - underWay;
+        // Handovers that wait for an unready replica lend their share of the parallelism to its repair.
+        long stalled = CountStalled(plan, progress, [.. leaving.Where(task => released.Contains(task.Id))]);
+        // An ordered service scales down first, so that it misses only one member at a time.
+        if (plan.IsOrdered && Scaling.IsRemoving(plan))
+            (room, stalled) = (0, 0);
+        var followed = new HashSet<TaskSlot>();
+        var forecast = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, leaving, successors));
+        // Slots that do not run lose nothing: they go first.
+        foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At)
+            .ThenBy(task => plan.IsOrdered ? -task.Slot : task.Slot))
+        {
+            var slot = progress.SlotOf(task);
+            if (task is { OnlyNode: not null, Eviction.Drains: true })
+                continue; // Coverage stops it
+            // The task's volume is on the drained node, so there is no successor to wait for.
+            if (task.Eviction is { Drains: true } && NodeFitness.IsDrained(plan.State, task)
+                && VolumeFailover.IsPinned(plan.State, task))
+            {
+                if (NodeFitness.StaysWithOwner(plan.State, task) || !plan.TryStop(task, StopPurpose.Eviction))
+                    Withdraw(plan, successors.GetValueOrDefault(slot));
+                else if (!successors.ContainsKey(slot) && followed.Add(slot))
+                    plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
+                continue;
+            }
+            if (successors.TryGetValue(slot, out var successor))
+            {
+                if (released.Contains(task.Id))
+                    StopFor(plan, progress, task, successor);
+                else
+                    HandOver(plan, progress, task, successor);
+                continue;
+            }
+            // A successor could not be placed during the hold, and would miss the update deadline.
+            if (task.Suspension is not null)
+            {
+                room--;
+                continue;
+            }
+            if (room <= 0 && room + stalled > 0 && task.Status is { State: TaskState.Running, Serves: false })
+                (room, stalled) = (1, room + stalled - 1);
+            if (room > 0 && progress.StopsFirst(task) && !plan.Admits(task, progress.PurposeOf(task), forecast.Value))
+                continue;
+            var losesNothing = task.Status.State != TaskState.Running && progress.IsOutdated(task) && !hasCanaryLimit;
+            if (followed.Contains(slot) || (!losesNothing && (task.Status.State.IsTerminal()
+                || (progress.IsOutdated(task) && canary-- <= 0) || room-- <= 0)))
+                continue;
+            plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
+            followed.Add(slot);
+            if (losesNothing)
+                plan.TryStop(task, StopPurpose.Update);
+            // A database cluster that already misses a member could lose its quorum with the next one.
+            if (losesNothing && progress.IsSingleWriter(task) && !progress.AwaitsTurn(task))
+                room--;
+        }
+    }
+
+    /// <summary>Lets prepared tasks start: after their delay, and when nothing of their slot is in the way.</summary>
+    public static void Promote(TaskPlan plan, UpdateProgress progress)
+    {
+        var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(progress, task))
+            .Select(task => task.Place).ToHashSet();
+        WriterGate? writers = null;
+        var turn = plan.IsOrdered ? OrderedStart.Turn(plan.State, plan.Wanted) : int.MaxValue;
+        foreach (var task in plan.Wanted)
+        {
+            if (task.Desired != TaskState.Ready || busy.Contains(task.Place) || plan.WaitsFor is not null
+                || (task.Slot > turn && OrderedStart.AwaitsTurn(task)))
+                continue;
+            if (task.Restart is { } restart && restart.NotBefore > plan.Now)
+                plan.WakeAt(restart.NotBefore);
+            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Holds(task))
+                plan.Desire(task, task.Goal);
+            else if (task.Status.State == TaskState.Ready)
+                plan.WakeAt(plan.Now + PredecessorPoll);
+        }
+    }
+
+    private static void HandOver(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)
+    {
+        if (progress.StaysBesideCanary(old))
+            return;
+        if (successor.Status.CurrentState is TaskState.Running or TaskState.Complete
+            || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)))
+            StopFor(plan, progress, old, successor);
+        else if (!progress.IsOutdated(old) && !NodeFitness.IsDrained(plan.State, old))
+            GiveUpInTime(plan, old, successor);
+    }
+
+    private static void StopFor(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)
+    {
+        if (!plan.TryStop(old, progress.PurposeOf(old)) && progress.StopsFirst(old))
+            Withdraw(plan, successor);
+    }
+
+    /// <summary>
+    /// A successor that waited for the gate would miss the update deadline, and use the parallelism that the repair of
+    /// another slot needs.
+    /// </summary>
+    private static void Withdraw(TaskPlan plan, ServiceTask? successor)
+    {
+        if (successor is { Desired: TaskState.Ready })
+            plan.Desire(successor, TaskState.Remove);
+    }
+
+    /// <summary>Start-first tasks that must stop for their successors to be placed, but may not.</summary>
+    private static int CountStalled(TaskPlan plan, UpdateProgress progress, ServiceTask[] released)
+    {
+        if (released.Length == 0)
+            return 0;
+        var gate = plan.NewGate();
+        return released.Count(
+            old => !progress.StopsFirst(old) && gate.ReasonToWait([old], progress.PurposeOf(old)) is not null);
+    }
+
+    /// <summary>The gate as it will be when the successors that are being prepared have taken over.</summary>
+    private static AvailabilityGate AfterHandovers(
+        TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
+    {
+        var gate = plan.NewGate();
+        gate.CountAsStopped(leaving.Where(old => successors.TryGetValue(progress.SlotOf(old), out var next)
+            && progress.StopsFirst(old) && progress.FailureAt(next) is null));
+        return gate;
+    }
+
+    /// <summary>
+    /// A move whose new task finds no node, or ended and is not wanted again: the old task goes on, and the service's
+    /// other slots are not kept waiting.
+    /// </summary>
+    private static void GiveUpInTime(TaskPlan plan, ServiceTask old, ServiceTask successor)
+    {
+        var giveUpAt = successor.Meta.CreatedAt + PlacementPatience;
+        if (successor.Status.State.IsTerminal() || (successor.NodeId is null && giveUpAt <= plan.Now))
+        {
+            plan.Keep(old, until: plan.Now + Rest);
+            plan.Desire(successor, TaskState.Shutdown);
+        }
+        else if (successor.NodeId is null)
+            plan.WakeAt(giveUpAt);
+    }
+
+    private static bool IsPrepared(ServiceTask successor) =>
+        successor.Status.State is >= TaskState.Ready and <= TaskState.Running;
+
+    private static RestartRecord Succession(TaskPlan plan, UpdateProgress progress, ServiceTask old) =>
+        progress.IsOutdated(old)
+            ? new RestartRecord { Replaces = old.Id, NotBefore = plan.Now }
+            : Replacement.Move(old, plan.Now);
+
+    /// <summary>
+    /// Told to stop, and still there. A task on a lost node never says so: nobody waits for it, unless it is exclusive.
+    /// </summary>
+    public static bool IsStopping(StateSnapshot state, ServiceTask task) =>
+        task.Desired > TaskState.Complete
+        && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
+        && (!NodeFitness.IsLost(state, task) || NodeFitness.MayRunOn(state, task));
+
+    /// <summary>Not told yet, since its successor is still prepared.</summary>
+    private static bool IsToStop(UpdateProgress progress, ServiceTask task) =>
+        task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
+        && progress.StopsFirst(task);
+
+    /// <summary>And does its work: one that is not ready is of no use to anybody.</summary>
+    private static bool Runs(ServiceTask task) => task.Status.Serves;
+}
+
+/// <summary>
+/// How the update of a service goes, forwards or back, by what became of its tasks. Nothing is counted anywhere: each
+/// slot carries its own failure along, so that the next leader sees the same.
+/// </summary>
+internal sealed class UpdateProgress
+{
+    /// <summary>
+    /// How long a task of a new template runs before other slots follow: what ends right after its start ends a few
+    /// tasks, and not all.
+    /// </summary>
+    private static readonly TimeSpan Trial = TimeSpan.FromSeconds(1);
+
+    private readonly TaskPlan _plan;
+    private readonly Service _service;
+    private readonly UpdateStatus? _status;
+    private readonly UpToDate _upToDate;
+    private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stopping;
+    private readonly bool _awaitsJob;
+
+    /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
+    private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
+    private readonly bool _hasAllCanaries;
+    private bool? _isTried;
+    private bool? _keepsOldTasks;
+
+    /// <summary>
+    /// Null while nothing is watched: no update is under way, or one that replaces no task, or an older leader began
+    /// it.
+    /// </summary>
+    private readonly DateTimeOffset? _began;
+
+    public UpdateProgress(TaskPlan plan, Service service)
+    {
+        (_plan, _service, _status) = (plan, service, service.UpdateStatus);
+        _upToDate = new UpToDate(plan.State, service);
+        _awaitsJob = UpdateGate.Holds(plan.State, service);
+        _stopping = new(() => plan.State.TasksOf(service.Id).Values
+            .Where(task => RollingUpdate.IsStopping(plan.State, task))
+            .DistinctBy(task => task.Place).ToDictionary(task => task.Place));
+        _began = _status is { IsUnderWay: true, From: { } from } && from != service.TemplateRevision
+            ? _status.StartedAt
+            : null;
+        var isBack = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
+        Policy = (isBack ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        if (!CanaryAnalysis.Applies(service))
+            return;
+        _canaries = plan.Wanted.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.Place);
+        _hasAllCanaries = RoomForCanary <= 0;
+    }
+
+    public UpdatePolicy Policy { get; }
+
+    private TimeSpan Monitor => Policy.Monitor ?? Defaults.UpdateMonitor;
+
+    /// <summary>
+    /// It is wanted, but another task is to take its slot: of the newest template, or on another node.
+    /// </summary>
+    public bool IsLeaving(ServiceTask task) =>
+        IsOutdated(task) || task is { Run: 0, Eviction.Gentle: true };
+
+    /// <summary>
+    /// While an update is paused, what runs stays; so does what a job has begun, and what has no other node to go to.
+    /// </summary>
+    public bool IsOutdated(ServiceTask task) =>
+        task.Run == 0 && _status is not { IsPaused: true } && !_awaitsJob && !_upToDate.Is(task)
+        && !IsHeld(task) && !AwaitsAnalysis(task);
+
+    /// <summary>
+    /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
+    /// canary without a node may need the resources of the task beside it.
+    /// </summary>
+    private bool AwaitsAnalysis(ServiceTask task) => _canaries is not null && (_canaries.Contains(task.Place)
+        ? CanRunBesideCanary(task) && !_canaries[task.Place].All(HeldResources.IsRefused)
+        : _hasAllCanaries);
+
+    /// <summary>The tasks that take over from those that are leaving, by <see cref="SlotOf"/>, as of now.</summary>
+    public Dictionary<TaskSlot, ServiceTask> Successors()
+    {
+        var successors = new Dictionary<TaskSlot, ServiceTask>();
+        foreach (var task in _plan.Wanted)
+            if (!IsLeaving(task))
+                successors.TryAdd(SlotOf(task), task);
+        return successors;
+    }
+
+    /// <inheritdoc cref="WritableMounts.NeedSingleWriter(TaskTemplate, UpdateOrder?)"/>
+    public bool IsSingleWriter(ServiceTask task) =>
+        WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
+
+    public StopPurpose PurposeOf(ServiceTask leaving) =>
+        IsOutdated(leaving) ? StopPurpose.Update : StopPurpose.Eviction;
+
+    /// <summary>The two of a slot never run together.</summary>
+    public bool StopsFirst(ServiceTask leaving) => Exclusiveness.IsOnePerSlot(_service.Spec)
+        || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
+        || IsSingleWriter(leaving)
+        || (!StaysBesideCanary(leaving) && UpdateOrder.StopFirst
+            == (Policy.Order ?? (IsOutdated(leaving) ? UpdateOrder.StopFirst : UpdateOrder.StartFirst)));
+
+    /// <summary>
+    /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,
+    /// to serve the other requests and to be compared with.
+    /// </summary>
+    public bool StaysBesideCanary(ServiceTask task) => task.Eviction is null && CanRunBesideCanary(task);
+
+    private bool CanRunBesideCanary(ServiceTask task) =>
+        KeepsOldTasks && task.Revision != _service.TemplateRevision && !IsSingleWriter(task)
+        && !Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(task));
+
+    /// <summary>
+    /// The key that matches a task with its replacement; it is never stored. A canary beside an old task has a
+    /// negative slot number of its own, so that neither counts as the other's replacement.
+    /// </summary>
+    public TaskSlot SlotOf(ServiceTask task) =>
+        KeepsOldTasks && task.Revision == _service.TemplateRevision
+        && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null })
+        && _plan.Wanted.Any(other => other.Place == task.Place && CanRunBesideCanary(other) && !IsOutdated(other))
+            ? task.Place with { Number = ~task.Slot }
+            : task.Place;
+
+    /// <summary>Of two old tasks in a slot, this one stays: the other is the canary of an overtaken update.</summary>
+    public bool IsProven(ServiceTask task) => KeepsOldTasks && task.Revision == _status!.From;
+
+    private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
+        && CanarySplit.IsRequested(_service.Spec) && !Exclusiveness.IsOnePerSlot(_service.Spec)
+        && SlotCount <= _status!.Canary;
+
+    /// <summary>
+    /// The template of a task in the place of another one, or in a new slot. While an update is paused the one that
+    /// failed is given to nobody, and who had it goes back.
+    /// </summary>
+    public ulong TemplateFor(ServiceTask? replaced) => _status switch
+    {
+        _ when replaced is { Run: > 0 } =>
+            _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision,
+        { From: { } before } when _awaitsJob => replaced?.Revision ?? before,
+        { State: UpdateState.Paused, From: { } before } when replaced is null || HasFailedNow(replaced) => before,
+        { State: UpdateState.Updating, Canary: > 0, From: { } before } when replaced is null => before,
+        { State: UpdateState.Updating, Canary: > 0 } when replaced is not null => replaced.Revision,
+        { IsPaused: true } when replaced is not null => replaced.Revision,
+        _ => _service.TemplateRevision,
+    };
+
+    /// <summary>Of the task that takes the place of one that is leaving.</summary>
+    public ulong TemplateOfSuccessor(ServiceTask leaving) =>
+        IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
+
+    /// <summary>It may wait for a lower slot, whose update must therefore not wait for it.</summary>
+    public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
+
+    /// <summary>Its slot is not through yet: the next one waits for it.</summary>
+    public bool IsMoving(ServiceTask task)
+    {
+        if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
+            || Restarts.IsLast(_plan.State, task) || AwaitsTurn(task))
+            return false;
+        if (!task.Status.Serves)
+            return true;
+        var rest = Policy.Delay >= Trial || IsTried ? Policy.Delay : Trial;
+        return IsNew(task) && task.RunningSince + rest is { } rested && IsAhead(rested);
+    }
+
+    /// <summary>
+    /// A task of the new template has run for a while; or there is nothing to try, or nobody to look.
+    /// </summary>
+    private bool IsTried => _isTried ??= _status is not { State: UpdateState.Updating } || Monitor < Trial
+        || _plan.Wanted.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
+            && task.Status.Serves && task.RunningSince + Trial <= _plan.Now);
+
+    private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
+        && (task.Status.State is TaskState.Failed or TaskState.Rejected || IsGivenUp(task));
+
+    /// <summary>
+    /// The update has failed, and the task that it made does not run: what worked gets its slot back.
+    /// </summary>
+    public bool IsGivenUp(ServiceTask task) =>
+        _status is { State: UpdateState.Paused, HasFailed: true, From: not null }
+        && task.Revision == _service.TemplateRevision
+        && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
+        && !_plan.Wanted.Any(other => other.Id != task.Id && other.Place == task.Place);
+
+    /// <summary>Its only node takes no task of the newest template.</summary>
+    private bool IsHeld(ServiceTask task) => NodeFitness.IsHeld(_plan.State, task)
+        || (task.OnlyNode is { } only
+            && PlacementFit.ReasonAgainst(_plan.State.Node(only)!, _service.Spec) is not null);
+
+    /// <summary>When a new task failed in the slot, this one or one before it; null when none did.</summary>
+    public DateTimeOffset? FailureAt(ServiceTask task)
+    {
+        if (_began is null || task.Revision != _service.TemplateRevision)
+            return null;
+        // A task that was made before somebody sent the update again is waited for as well.
+        if ((IsNew(task) || task.Status.State < TaskState.Running) && HasFailed(task))
+            return task.Meta.UpdatedAt;
+        return task.Restart?.UpdateFailedAt is { } before && before >= _began ? before : null;
+    }
+
+    /// <summary>What becomes of the service when more failed than its policy bears; else nothing.</summary>
+    public ImmutableArray<Change> Failure()
+    {
+        if (_began is null || Policy.FailureAction == FailureAction.Continue)
+            return [];
+        var failed = Failed();
+        if (failed.Length == 0 || failed.Length <= Policy.MaxFailureRatio * _status!.Slots)
+            return [];
+        var culprit = LastOf(failed);
+        var why = $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}";
+        if (_status.State == UpdateState.RollbackStarted)
+            return [Becomes(_status with { State = UpdateState.RollbackPaused, Message = $"rollback paused {why}" })];
+        if (Policy.FailureAction == FailureAction.Rollback
+            && Revisions.Back(_plan.State, _service, $"update rolled back {why}", _plan.Now) is { IsEmpty: false } back)
+            return back;
+        return
+        [
+            Becomes(_status with
+            {
+                State = UpdateState.Paused, HasFailed = true, Message = $"update paused {why}",
+            }),
+        ];
+    }
+
+    /// <summary>One task for each slot in which a new one has failed.</summary>
+    private ServiceTask[] Failed() =>
+        [.. _plan.Wanted.Where(task => FailureAt(task) is not null).DistinctBy(task => task.Place)];
+
+    private ServiceTask LastOf(ServiceTask[] failed)
+    {
+        var task = failed.MaxBy(FailureAt)!;
+        return HasFailed(task) ? task : _plan.Find(task.Restart!.Replaces) ?? task;
+    }
+
+    /// <summary>Slots that may get their new task before somebody has said that the first ones do well.</summary>
+    public long RoomForCanary => _status is { IsUnderWay: true, Canary: > 0 and var most }
+        ? most - NewSlots().Count
+        : long.MaxValue;
+
+    /// <summary>Its first tasks have run for as long as they are watched, and others are to wait.</summary>
+    private bool IsCanaryDone => _status is { IsUnderWay: true, Canary: > 0 and var most } && NewSlots() is var slots
+        && slots.Count >= (KeepsOldTasks ? SlotCount : most) && slots.All(task => task.Status.Serves
+            && task.RunningSince + Monitor is { } watched && !IsAhead(watched));
+
+    private int SlotCount => _plan.Wanted.DistinctBy(task => task.Place).Count();
+
+    private List<ServiceTask> NewSlots() => [.. _plan.Wanted
+        .Where(task => IsNew(task) && task.Revision == _service.TemplateRevision).DistinctBy(task => task.Place)];
+
+    /// <summary>Says that the update has come to its end; null while it has not, or there is nothing to say.</summary>
+    public Change? End()
+    {
+        if (_status is not { IsUnderWay: true })
+            return null;
+        if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
+            return null;
+        // Who was to follow has failed, and the update was to go on all the same.
+        var failed = Failed();
+        var stuck = Successors().Values.Where(task => Restarts.IsLast(_plan.State, task)).Concat(failed)
+            .Select(task => task.Place).ToHashSet();
+        if (_plan.Wanted.Any(task => IsOnItsWay(task) && !stuck.Contains(task.Place)))
+            return IsCanaryDone
+                ? Becomes(_status with
+                {
+                    State = UpdateState.Paused,
+                    Message = $"{(KeepsOldTasks ? SlotCount : _status.Canary)} of {_plan.Wanted.Length} tasks run the "
+                        + "new template, the others are waiting for promotion: swarmnet service promote "
+                        + $"{_service.Spec.Name}{Namespaces.Flag(_service.Namespace)}, or abort",
+                })
+                : null;
+        var watched = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
+        if (watched is { } until && IsAhead(until))
+            return null;
+        var (state, message) = _status.State == UpdateState.Updating
+            ? (UpdateState.Completed, "update completed")
+            : (UpdateState.RollbackCompleted, "rollback completed");
+        // A failed update has no way back any more; why it failed is still to be read.
+        var why = _service.PreviousRevision is null && _status.Message != Revisions.AskedFor ? $": {_status.Message}"
+            : failed.Length > 0 ? $", but {failed.Length} of its tasks failed, the last one{Reason(LastOf(failed))}"
+            : _status.Message.StartsWith(CanaryAnalysis.PromotedPrefix, StringComparison.Ordinal)
+                ? $": {_status.Message}"
+            : "";
+        return Becomes(_status with { State = state, CompletedAt = _plan.Now, Message = message + why });
+    }
+
+    /// <summary>Made by this update, or since it began.</summary>
+    private bool IsNew(ServiceTask task) => _began is { } began && task.Meta.CreatedAt >= began;
+
+    private bool HasFailed(ServiceTask task)
+    {
+        if (task.Status.Serves || task.Status.State == TaskState.Orphaned)
+            return false;
+        // A pod that restarts in place never ends.
+        if (task is { Status.Restarts: > 0, Suspension: null } && !(task.Meta.UpdatedAt - task.RunningSince >= Monitor))
+            return true;
+        if (task.Status.State.IsTerminal())
+            return !(task.Meta.UpdatedAt - task.RunningSince >= Monitor)
+                && !(task.Status.State == TaskState.Complete && Restarts.IsLast(_plan.State, task));
+        // A prepared task waits for the managers' word, which comes when the one before it has stopped.
+        if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
+            return _stopping.Value.TryGetValue(task.Place, out var former) && !IsAhead(former.Meta.UpdatedAt
+                + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
+                + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+        var start = task.Status.State == TaskState.Running ? task.Meta.UpdatedAt // since then it is not ready
+            : _plan.IsOrdered && OrderedStart.IsFirst(task) ? task.Meta.UpdatedAt // not its wait for lower slots
+            : task.Restart is { } restart && restart.NotBefore > task.Meta.CreatedAt ? restart.NotBefore
+            : task.Meta.CreatedAt;
+        return !IsAhead((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+    }
+
+    private string Reason(ServiceTask task) => task.Status switch
+    {
+        { Error.Length: > 0 } status => $": {status.Error}",
+        { State: TaskState.Ready } when _stopping.Value.TryGetValue(task.Place, out var former) =>
+            $": task {former.Id}, which it replaces, has not stopped",
+        { State: < TaskState.Running } => ": it did not start in time",
+        _ => "",
+    };
+
+    /// <summary>A task that has ended is through with it only when no other one follows.</summary>
+    private bool IsOnItsWay(ServiceTask task) =>
+        !IsHeld(task)
+        && (!_upToDate.Is(task)
+            || (!task.Status.Serves && !Restarts.IsLast(_plan.State, task)));
+
+    private bool IsAhead(DateTimeOffset moment)
+    {
+        if (moment <= _plan.Now)
+            return false;
+        _plan.WakeAt(moment);
+        return true;
+    }
+
+    private Change Becomes(UpdateStatus status) =>
+        Change.Update(_service with { Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = status });
+}

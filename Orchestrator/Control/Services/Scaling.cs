@@ -1,0 +1,121 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>As many slots as replicas: new tasks in the lowest free slots, or the least useful slots away.</summary>
+internal static class Scaling
+{
+    /// <summary>
+    /// New tasks in one decision; the rest follows in the next, so that no transaction grows without bound.
+    /// </summary>
+    public const int MostAtOnce = 1000;
+
+    public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
+    {
+        var replicas = (int)Math.Min(plan.State.ReplicasOf(service), int.MaxValue);
+        if (IsEven(plan.Wanted, replicas))
+            return;
+        KeepOneInEach(plan, progress);
+        var slots = plan.Wanted.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
+        if (slots.Count < replicas)
+            Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MostAtOnce));
+        else if (plan.IsOrdered)
+            ShrinkInOrder(plan, slots, replicas);
+        else if (KeepsNumbers(plan, service))
+            Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
+        else
+            Shrink(plan, Victims(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
+    }
+
+    /// <summary>A task of a removed slot has not stopped yet.</summary>
+    public static bool IsRemoving(TaskPlan plan) => plan.Tasks.Any(
+        task => task is { Desired: TaskState.Remove, Status.State: >= TaskState.Starting }
+            && RollingUpdate.IsStopping(plan.State, task));
+
+    /// <summary>The members of a database cluster, which have data or numbered host names, are 1 to N.</summary>
+    private static bool KeepsNumbers(TaskPlan plan, Service service) =>
+        service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
+        || (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
+            && service.Spec.Template.AllMounts().Any(
+                mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)));
+
+    /// <summary>From the highest slot down, each after the last has stopped. Those that never started go at once.
+    /// </summary>
+    private static void ShrinkInOrder(TaskPlan plan, Dictionary<int, ServiceTask[]> slots, int replicas)
+    {
+        var surplus = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
+        Shrink(plan, [.. surplus[true], .. surplus[false].TakeLast(IsRemoving(plan) ? 0 : 1)]);
+    }
+
+    /// <summary>A task in each of so many slots: what a look finds nearly always.</summary>
+    private static bool IsEven(ImmutableArray<ServiceTask> wanted, int replicas) =>
+        wanted.Length == replicas && wanted.Select(task => task.Slot).ToHashSet().Count == replicas;
+
+    /// <summary>
+    /// A task that is leaving shares its slot with its successor for a while; others do not. Nor do two that are
+    /// leaving, when an update has overtaken another: with their successor there would be three.
+    /// </summary>
+    public static void KeepOneInEach(TaskPlan plan, UpdateProgress progress)
+    {
+        foreach (var slot in plan.Wanted
+            .GroupBy(task => (progress.SlotOf(task), progress.IsLeaving(task)))
+            .Where(slot => slot.Count() > 1))
+            KeepOne(plan, progress, slot);
+    }
+
+    /// <summary>
+    /// A decision whose outcome was not known may have been written, and then made again; or an update was paused while
+    /// the slot had its old task and a new one. The best stays, and what ended is still to be read.
+    /// </summary>
+    private static void KeepOne(TaskPlan plan, UpdateProgress progress, IEnumerable<ServiceTask> slot)
+    {
+        var best = slot
+            .OrderByDescending(task => task.Status.State == task.Goal)
+            .ThenByDescending(task => task.Status.State == TaskState.Running)
+            .ThenByDescending(progress.IsProven)
+            .ThenByDescending(task => task.Revision)
+            .ThenBy(task => task.Meta.CreatedAt)
+            .ThenBy(task => task.Id.Value, StringComparer.Ordinal);
+        foreach (var spare in best.Skip(1))
+            plan.Desire(spare, spare.Status.State.IsTerminal() ? TaskState.Shutdown : TaskState.Remove);
+    }
+
+    private static void Grow(TaskPlan plan, ulong template, int[] taken, int count)
+    {
+        var free = Enumerable.Range(1, taken.Length + count).Except(taken).Take(count);
+        Replacement.Fill(plan, free.Select(slot => new TaskSlot(0, slot, null)), template);
+    }
+
+    /// <summary>The slots go with their history: nothing would ever clear that away.</summary>
+    private static void Shrink(TaskPlan plan, HashSet<int> slots)
+    {
+        foreach (var task in plan.Tasks.Where(task => slots.Contains(task.Slot)))
+            plan.Desire(task, TaskState.Remove);
+    }
+
+    /// <summary>
+    /// Slots that do not run go first, then those on the nodes with most copies, then the highest numbers:
+    /// what stays is spread best.
+    /// </summary>
+    private static IEnumerable<ServiceTask> Victims(Dictionary<int, ServiceTask[]> slots, int count)
+    {
+        var copies = new Dictionary<NodeId, int>();
+        return slots
+            .Select(slot => new { slot.Key, Tasks = slot.Value, Node = RunningOn(slot.Value) })
+            .OrderBy(slot => slot.Key)
+            .Select(slot =>
+                new { slot.Key, slot.Tasks, Copy = slot.Node is { } node ? CountUp(copies, node) : int.MaxValue })
+            .ToArray()
+            .OrderByDescending(slot => slot.Copy)
+            .ThenByDescending(slot => slot.Key)
+            .Take(count)
+            .SelectMany(slot => slot.Tasks);
+    }
+
+    private static NodeId? RunningOn(ServiceTask[] slot) =>
+        slot.FirstOrDefault(task => task.Status.State == TaskState.Running && task.NodeId is not null)?.NodeId;
+
+    private static int CountUp(Dictionary<NodeId, int> copies, NodeId node) =>
+        copies[node] = copies.GetValueOrDefault(node) + 1;
+}

@@ -1,0 +1,84 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Reconciles a service whenever something of it, or a node that runs it, changed.</summary>
+public sealed class ServiceController : IController
+{
+    private readonly ServiceIndex _index = new();
+
+    public string Name => "services";
+
+    public TableSet Watches { get; } =
+        new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Autoscalers);
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    {
+        _index.Follow(change, before);
+        return change.Keys is { } keys
+            ? keys.SelectMany(key => Affected(key, change.Snapshot, before))
+            : All(change.Snapshot);
+    }
+
+    public ControllerDecision Decide(ReconcileContext context, string key) =>
+        ControllerDecision.Of(ServiceReconciler.Decide(context, new ServiceId(key)));
+
+    /// <summary>Living services, and gone ones that still have tasks to stop.</summary>
+    private static IEnumerable<string> All(StateSnapshot state) => state.ServicesWithHistory;
+
+    private IEnumerable<string> Affected(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
+        key.Table switch
+    {
+        Table.Services or Table.Autoscalers => [key.Key, .. WaitingFor(new ServiceId(key.Key), now, before)],
+        Table.Tasks => Affected(now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id
+            ? [id.Value, .. WaitingFor(id, now, before), .. LeavingAfter(key.Key, now, before)]
+            : [],
+        Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
+        Table.Clusters => All(now),
+        _ => [],
+    };
+
+    private static ServiceId? Affected(ServiceTask? task, ServiceTask? old) =>
+        task is not null && old is not null && RunsOn(task, old) ? null : (task ?? old)?.ServiceId;
+
+    /// <summary>It runs as it did, and its node has only said more of it: all of a service's tasks do that.</summary>
+    private static bool RunsOn(ServiceTask task, ServiceTask old) =>
+        task.Status.State == TaskState.Running && old.Status.State == TaskState.Running
+        && task.Status.Error == old.Status.Error
+        // What it got when it was made, and with its node, stays as it is.
+        && task == old with
+        {
+            Meta = task.Meta, Status = task.Status, Grant = task.Grant, Addresses = task.Addresses,
+            Restart = task.Restart,
+        };
+
+    /// <summary>Global services, when the task has ended on a drained node: theirs may be the last ones.</summary>
+    private IReadOnlyCollection<string> LeavingAfter(string task, StateSnapshot now, StateSnapshot before) =>
+        _index.PerNode.Count > 0 && now.Tasks.GetValueOrDefault(task) is var current
+        && current?.Status.State.IsTerminal() != false
+        && NodeFitness.IsDrained(now, current ?? before.Tasks[task])
+            ? _index.PerNode
+            : [];
+
+    private IEnumerable<string> WaitingFor(ServiceId id, StateSnapshot now, StateSnapshot before) =>
+        _index.WaitingFor(now.Service(id) ?? before.Service(id));
+
+    /// <summary>
+    /// State, availability and what the node is called may move the tasks that are there, and bring one of each service
+    /// that wants to be everywhere.
+    /// </summary>
+    private IEnumerable<string> ServicesOn(NodeId id, StateSnapshot now, StateSnapshot before)
+    {
+        var (node, old) = (now.Node(id), before.Node(id));
+        var isOtherwise = node is null || old is null
+            || node.Status.State != old.Status.State || node.Status.IsFenced != old.Status.IsFenced
+            || node.Spec.Availability != old.Spec.Availability;
+        return isOtherwise || SchedulingEvents.MayFitOtherwise(node!, old!)
+            ? now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct()
+                .SelectMany(service => WaitingFor(service, now, before).Prepend(service.Value)).Concat(_index.PerNode)
+                .Distinct(StringComparer.Ordinal)
+            : [];
+    }
+}

@@ -1,0 +1,68 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Services that have to be looked at for what happens elsewhere. It follows the changes one by one.</summary>
+internal sealed class ServiceIndex
+{
+    private readonly HashSet<string> _perNode = new(StringComparer.Ordinal);
+
+    /// <summary>By what they wait for: a name or an id, as their label says it.</summary>
+    private readonly Dictionary<string, HashSet<string>> _waiting = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Services that want a task on each node.</summary>
+    public IReadOnlyCollection<string> PerNode => _perNode;
+
+    /// <summary>Services whose tasks may wait for this one.</summary>
+    public IEnumerable<string> WaitingFor(Service? service)
+    {
+        if (_waiting.Count == 0 || service is null)
+            return [];
+        return Named(service.Spec.Name).Concat(Named(service.Id.Value));
+    }
+
+    public void Follow(StateChange change, StateSnapshot before)
+    {
+        if (change.Keys is { } keys)
+        {
+            foreach (var key in keys.Where(key => key.Table == Table.Services))
+            {
+                Remove(before.Services.GetValueOrDefault(key.Key));
+                Add(change.Snapshot.Services.GetValueOrDefault(key.Key));
+            }
+            return;
+        }
+        _perNode.Clear();
+        _waiting.Clear();
+        foreach (var service in change.Snapshot.Services.Values)
+            Add(service);
+    }
+
+    private void Add(Service? service)
+    {
+        if (service is null)
+            return;
+        if (service.Spec.Mode.IsPerNode)
+            _perNode.Add(service.Key);
+        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
+        {
+            if (!_waiting.TryGetValue(after.Service, out var waiting))
+                _waiting.Add(after.Service, waiting = []);
+            waiting.Add(service.Key);
+        }
+    }
+
+    private void Remove(Service? service)
+    {
+        if (service is null)
+            return;
+        _perNode.Remove(service.Key);
+        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
+            if (_waiting.TryGetValue(after.Service, out var waiting) && waiting.Remove(service.Key)
+                && waiting.Count == 0)
+                _waiting.Remove(after.Service);
+    }
+
+    private HashSet<string> Named(string name) => _waiting.GetValueOrDefault(name) ?? [];
+}

@@ -1,0 +1,61 @@
+using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Brings the tasks of one service to what its spec asks for. Pure: (view, now) → changes.</summary>
+public static class ServiceReconciler
+{
+    public static Decision Decide(ReconcileContext context, ServiceId id)
+    {
+        if (context.State.Service(id) is not { } service)
+            return Removal.Decide(new TaskPlan(context, id), id);
+        return QuietService.Is(context.State, service, HistoryLimitOf(context.State))
+            ? Decision.Nothing
+            : Reconcile(context, service);
+    }
+
+    /// <summary>Takes every step, also where nothing is to be done.</summary>
+    internal static Decision Reconcile(ReconcileContext context, Service service)
+    {
+        var (id, plan, history) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
+        var progress = new UpdateProgress(plan, service);
+        // What becomes of the service itself is written alone, and its tasks are looked at again after that.
+        var own = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.Failure();
+        if (!own.IsEmpty)
+            return new Decision(own, null);
+        Failover.Apply(plan, progress);
+        switch (service.Spec.Mode.Kind)
+        {
+            case ModeKind.Replicated:
+                Replacement.Apply(plan, progress);
+                Scaling.Apply(plan, service, progress);
+                break;
+            case ModeKind.Global:
+                Scaling.KeepOneInEach(plan, progress);
+                Coverage.Apply(plan, id, run: 0, progress.TemplateFor(null));
+                Replacement.Apply(plan, progress);
+                break;
+            case ModeKind.ReplicatedJob or ModeKind.GlobalJob:
+                JobTasks.Apply(plan, service, progress);
+                break;
+        }
+        RollingUpdate.Apply(plan, progress);
+        RollingUpdate.Promote(plan, progress);
+        Reaper.Apply(plan, history);
+        var decision = plan.ToDecision();
+        if (decision.Changes.IsEmpty)
+            return progress.End() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
+        // The service and the count that these changes were decided for: a change in between makes them void.
+        Change[] basis = context.State.AutoscalerOf(id) is { } count
+            ? [Change.Require(service), Change.Require(count)]
+            : [Change.Require(service)];
+        return decision with
+        {
+            Changes = [.. basis, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service)],
+        };
+    }
+
+    private static int HistoryLimitOf(StateSnapshot state) =>
+        state.Cluster?.Spec.TaskHistoryLimit ?? Defaults.TaskHistoryLimit;
+}

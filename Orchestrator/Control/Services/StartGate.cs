@@ -1,0 +1,55 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Whether the tasks of a service may start, by what others have come to. They are prepared meanwhile. That counts for
+/// the first start, and for each task of a job: a service that has run before comes back though another is away.
+/// </summary>
+internal static class StartGate
+{
+    /// <returns>for what they wait; null when they may start</returns>
+    public static string? ReasonToWait(StateSnapshot state, Service service)
+    {
+        var order = ServiceOptions.DependsOn.Of(service.Spec);
+        if (order.IsEmpty || HasStarted(state, service))
+            return null;
+        foreach (var after in order)
+        {
+            if (state.In(service.Namespace).ServiceMeant(after.Service) is not { } other)
+                return $"waiting for service {after.Service}, which does not exist";
+            if (!HasCome(state, other, after.Condition))
+                return after.Condition == StartCondition.Completed
+                    ? $"waiting for {other.Spec.Name} to complete"
+                    : $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
+        }
+        return null;
+    }
+
+    /// <summary>Of tasks that earlier versions have started nobody knows since when they run.</summary>
+    private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
+        && state.TasksOf(service.Id).Values.Any(
+            task => task.RunningSince is not null || task.Status.State == TaskState.Running);
+
+    private static bool HasCome(StateSnapshot state, Service service, StartCondition condition)
+    {
+        if (condition == StartCondition.Completed && service.Job is { } job)
+            return job.Newest?.Outcome == JobOutcome.Complete;
+        // It was ready when it was scaled to zero, and only a request brings it back.
+        if (condition != StartCondition.Completed && state.IsIdle(service))
+            return true;
+        var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+            && (condition == StartCondition.Completed || task.Status.State.IsTerminal()
+                || !NodeFitness.IsLost(state, task)));
+        return condition switch
+        {
+            StartCondition.Started => wanted.Any(task =>
+                task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
+            StartCondition.Healthy => wanted.Any(task => task.Status.CurrentState == TaskState.Running),
+            StartCondition.Completed => wanted.Any() && wanted.All(task => task.Status.State == TaskState.Complete)
+                && wanted.All(new UpToDate(state, service).Is),
+        };
+    }
+}

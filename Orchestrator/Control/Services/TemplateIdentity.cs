@@ -1,0 +1,92 @@
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Whether tasks of one revision are up to date for another: they are when template and endpoint mean the same, however
+/// they are written. Clients post a service again with <c>{}</c> for nothing, and no task may restart for that.
+/// </summary>
+internal static class TemplateIdentity
+{
+    /// <summary>
+    /// The stored revision that tasks of the spec have; null when none means the same. Always the oldest one, so that
+    /// all tasks of the same meaning have the same number.
+    /// </summary>
+    public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
+    {
+        var wanted = Canonical(spec);
+        // Removing the last domain leaves the tasks on the ingress network until another change replaces them.
+        if (state.Service(service) is { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
+            && state.Revision(service, stored.TemplateRevision) is { } current
+            && GatewayOptions.ChangesNetworks(current.Spec)
+            && Canonical(current.Spec with { Labels = current.Spec.Labels.Remove(GatewayOptions.Domains.Label) })
+                .AsSpan().SequenceEqual(wanted))
+            return current;
+        return state.RevisionsOf(service).FirstOrDefault(
+            revision => Canonical(revision.Spec).AsSpan().SequenceEqual(wanted));
+    }
+
+    /// <summary>
+    /// Tasks of both do the same: they differ at most in where they may be, and in when they restart.
+    /// </summary>
+    public static bool RunAlike(ServiceSpec one, ServiceSpec other) =>
+        Canonical(WithoutPolicies(one)).AsSpan().SequenceEqual(Canonical(WithoutPolicies(other)));
+
+    private static ServiceSpec WithoutPolicies(ServiceSpec spec) =>
+        spec with { Template = spec.Template with { Placement = null, Restart = null } };
+
+    /// <summary>All other labels of a service are not its tasks' business.</summary>
+    public static bool IsOfTasks(string label) => ServiceOptions.Find(label) is { ReplacesTasks: true };
+
+    /// <summary>Equal bytes = equal meaning.</summary>
+    public static byte[] Canonical(ServiceSpec spec) => RecordSerializer.Serialize(new ServiceSpec
+    {
+        Name = "",
+        Labels = TaskLabels(spec),
+        Template = Normal(SpecDefaults.Insert(WithoutPins(spec).Template)),
+        Endpoint = SpecDefaults.Insert(spec.Endpoint),
+    });
+
+    private static ImmutableSortedDictionary<string, string> TaskLabels(ServiceSpec spec)
+    {
+        var labels = StringMap.Empty.AddRange(Exclusiveness.RequestedLabels(spec).Where(label =>
+            ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
+        return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
+    }
+
+    /// <summary>Whether a service follows to the next version of a secret changes none of its tasks.</summary>
+    private static ServiceSpec WithoutPins(ServiceSpec spec) =>
+        ServiceFiles.With(spec, one => one with { IsPinned = false });
+
+    private static TaskTemplate Normal(TaskTemplate template) => template with
+    {
+        Container = template.Container with
+        {
+            Mounts = [.. template.Container.Mounts.Select(mount => mount with { Consistency = "" })],
+        },
+        Resources = Normal(template.Resources),
+        Pod = template.Pod is { } pod ? pod with { Containers = [.. pod.Containers.Select(Normal)] } : null,
+        Restart = template.Restart! with { Window = template.Restart.Window ?? TimeSpan.Zero },
+        LogDriver = template.LogDriver ?? new DriverConfig(),
+    };
+
+    private static PodContainer Normal(PodContainer member) => member with
+    {
+        Container = member.Container with
+        {
+            StopGracePeriod = member.Container.StopGracePeriod ?? Defaults.StopGracePeriod, Dns = null,
+        },
+        Resources = Normal(member.Resources),
+        Options = StringMap.Empty.AddRange(member.Options.Where(pair =>
+            ServiceOptions.Find(pair.Key) is not { ReplacesTasks: true } option || option.IsActive(pair.Value))),
+    };
+
+    private static ResourceRequirements Normal(ResourceRequirements? resources) => new()
+    {
+        Limits = resources?.Limits ?? new ResourceLimits(),
+        Reservations = resources?.Reservations ?? new NodeResources(),
+    };
+}

@@ -1,0 +1,77 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Holds an update back until the jobs that the service depends on have completed their new run. Nothing is stored: the
+/// update continues as soon as a run succeeds. Rollbacks are never held. Pure.
+/// </summary>
+internal static class UpdateGate
+{
+    public static bool Holds(StateSnapshot state, Service service) => Awaited(state, service).Any();
+
+    /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
+    public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
+    {
+        if (Awaited(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
+            return WithBlockedStops(state, service);
+        var name = awaited.Spec.Name;
+        return OutcomeOf(state, awaited) == JobOutcome.Open
+            ? service.UpdateStatus! with { Message = $"update waits for {name} to complete" }
+            : service.UpdateStatus! with
+            {
+                State = UpdateState.Paused,
+                HasFailed = true,
+                Canary = 0,
+                Message = $"update paused due to failure of {name}; it continues when a new run of {name} completes",
+            };
+    }
+
+    /// <summary>The jobs that hold the service's update back.</summary>
+    public static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
+        service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
+            ? ServiceOptions.DependsOn.Of(service.Spec).Where(after => after.Condition == StartCondition.Completed)
+                .Select(after => state.In(service.Namespace).ServiceMeant(after.Service)).OfType<Service>()
+                .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
+            : [];
+
+    private static UpdateStatus? WithBlockedStops(StateSnapshot state, Service service)
+    {
+        if (service.UpdateStatus is not { IsUnderWay: true } status
+            || new BlockedStops(state).ReasonOfUpdate(service) is not { } reason)
+            return service.UpdateStatus;
+        var subject = status.State == UpdateState.Updating ? "update" : $"{status.Message}; rollback";
+        return status with { Message = $"{subject} waits for ready replicas: {reason}" };
+    }
+
+    /// <summary>Of the last run that a user caused. A later scheduled run counts only if it succeeds.</summary>
+    private static JobOutcome OutcomeOf(StateSnapshot state, Service service)
+    {
+        if (service.Job is not { } job)
+            return OutcomeOfTasks(state, service);
+        return job.Runs.LastOrDefault(run => run.DueAt is null || run.Outcome == JobOutcome.Complete)?.Outcome
+            ?? JobOutcome.Complete;
+    }
+
+    /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
+    private static JobOutcome OutcomeOfTasks(StateSnapshot state, Service service)
+    {
+        // After an automatic rollback the previous template completes, which says nothing about the new one.
+        if (service.PreviousRevision is null
+            && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted })
+            return JobOutcome.Failed;
+        var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
+        if (wanted.Count == 0)
+            return service.Spec.Mode.Kind == ModeKind.Replicated && state.ReplicasOf(service) == 0
+                ? JobOutcome.Complete
+                : JobOutcome.Open;
+        var current = wanted.FindAll(new UpToDate(state, service).Is);
+        if (current.Count(task => task.Status.State == TaskState.Complete) == wanted.Count)
+            return JobOutcome.Complete;
+        return service.UpdateStatus is { HasFailed: true }
+            || current.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsLast(state, task))
+            ? JobOutcome.Failed
+            : JobOutcome.Open;
+    }
+}

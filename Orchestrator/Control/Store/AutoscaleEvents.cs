@@ -1,0 +1,27 @@
+using System.Globalization;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>The autoscaler's decisions, as events of their service. Every version must derive the same ones.</summary>
+internal static class AutoscaleEvents
+{
+    public static ImmutableArray<string> Actions { get; } = ["scale", "scale-status"];
+
+    /// <summary>It has no actions of its own, because the rule of services lists them.</summary>
+    public static EventRule Rule { get; } = new([], Emit);
+
+    private static void Emit(EventBatch batch, Change change)
+    {
+        if (change.Value is not AutoscaleRecord { Decisions: [.., var decision] } record)
+            return;
+        var name = batch.After.Service(record.ServiceId)?.Spec.Name ?? "";
+        var attributes = StringMap.Empty.Add("name", name).Add("message", decision.Message);
+        if (record.Namespace.Length > 0)
+            attributes = attributes.Add(ClusterEvent.NamespaceAttribute, record.Namespace);
+        var isChange = decision.From != decision.To;
+        if (isChange)
+            attributes = attributes.Add("replicas.old", decision.From.ToString(CultureInfo.InvariantCulture))
+                .Add("replicas.new", decision.To.ToString(CultureInfo.InvariantCulture));
+        batch.Add(Table.Services, Actions[isChange ? 0 : 1], record.Key, attributes);
+    }
+}

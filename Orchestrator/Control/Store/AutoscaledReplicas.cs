@@ -1,0 +1,38 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>The spec of an autoscaled service holds only its initial count. Read the count in effect from here.
+/// </summary>
+public static class AutoscaledReplicas
+{
+    /// <summary>Null unless the service is autoscaled. An older version stores the label without knowing it.</summary>
+    public static AutoscalePolicy? PolicyOf(this StateSnapshot state, Service service) =>
+        state.Level < Formats.Usage ? null : AutoscaleOptions.Of(service.Spec);
+
+    /// <summary>Null until the autoscaler has something to record.</summary>
+    public static AutoscaleRecord? AutoscalerOf(this StateSnapshot state, ServiceId service) =>
+        state.All(StoredKinds.Autoscalers).GetValueOrDefault(service.Value);
+
+    /// <summary>The replicas that a replicated service is to have now.</summary>
+    public static ulong ReplicasOf(this StateSnapshot state, Service service) => state.PolicyOf(service) is { } policy
+        ? policy.Clamp((ulong?)state.AutoscalerOf(service.Id)?.Replicas ?? service.Spec.Mode.Replicas)
+        : service.Spec.Mode.Replicas;
+
+    /// <summary>The service's spec with the count in effect.</summary>
+    public static ServiceSpec ScaledSpecOf(this StateSnapshot state, Service service) =>
+        With(service.Spec, state.ReplicasOf(service));
+
+    /// <summary>
+    /// The spec to store. While autoscaling stays on, the stored count never changes, so that no deploy is a change
+    /// only because of its count.
+    /// </summary>
+    /// <param name="old">null for a new service</param>
+    public static ServiceSpec ToStore(StateSnapshot state, Service? old, ServiceSpec spec, bool isRollback = false) =>
+        state.Level < Formats.Usage || AutoscaleOptions.Of(spec) is not { } policy ? spec
+        : old is not null && state.PolicyOf(old) is not null ? With(spec, old.Spec.Mode.Replicas)
+        : With(spec, policy.Clamp((isRollback ? old!.Spec : spec).Mode.Replicas));
+
+    private static ServiceSpec With(ServiceSpec spec, ulong replicas) =>
+        replicas == spec.Mode.Replicas ? spec : spec with { Mode = spec.Mode with { Replicas = replicas } };
+}

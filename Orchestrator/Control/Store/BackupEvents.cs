@@ -1,0 +1,51 @@
+using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>The events of backups. Every version must derive the same events from a log entry.</summary>
+internal static class BackupEvents
+{
+    private const int MaxTextLength = 300;
+
+    public static EventRule Runs { get; } =
+        new(["start", "complete", "restore", "fail", "warning", "overdue"], EmitRun);
+
+    public static EventRule Policies { get; } = new(["create", "remove"], EmitPolicy);
+
+    private static void EmitRun(EventBatch batch, Change change)
+    {
+        var old = batch.Before.All(StoredKinds.BackupRuns).GetValueOrDefault(change.Key);
+        if (change.Value is not BackupRun run || old?.IsOver == run.IsOver)
+            return;
+        var attributes = Of(run.Namespace, run.Volume).Add("operation", run.IsRestore ? "restore" : "backup");
+        if (!run.IsOver)
+            Add("start", attributes);
+        else if (run.Phase == BackupPhase.Failed)
+            Add("fail", attributes.Add("error", Shortened(run.Error)));
+        else
+            Add(run.IsRestore ? "restore" : "complete", attributes.Add("snapshot", run.Snapshot));
+        if (run.Warning.Length > 0)
+            Add("warning", attributes.Add("message", Shortened(run.Warning)));
+
+        void Add(string action, Attributes all) => batch.Add(Table.BackupRuns, action, all["name"], all);
+    }
+
+    private static void EmitPolicy(EventBatch batch, Change change)
+    {
+        var old = batch.Before.All(StoredKinds.BackupPolicies).GetValueOrDefault(change.Key);
+        var next = (BackupPolicy?)change.Value;
+        if ((old is null ? next : next is null ? old : null) is { } policy
+            && Of(policy.Namespace, policy.Volume) is var named)
+            batch.Add(Table.BackupPolicies, old is null ? "create" : "remove", named["name"], named);
+        foreach (var attributes in (next?.Overdue ?? []).Except(old?.Overdue ?? []).Select(v => Of(next!.Namespace, v)))
+            batch.Add(Table.BackupRuns, "overdue", attributes["name"], attributes);
+    }
+
+    private static Attributes Of(string space, string volume)
+    {
+        var attributes = StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume);
+        return space.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, space);
+    }
+
+    private static string Shortened(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] + "…" : text;
+}

@@ -1,0 +1,154 @@
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>
+/// What at most one object of the whole store can have: an address, a published port, the number of a node. Whoever
+/// takes one that is free in the state that it looked at finds out by a refusal when another was faster.
+/// </summary>
+public static class Claim
+{
+    public static string Node(int number) => $"node/{number}";
+
+    public static string Port(PortConfig port) => Port(port.Protocol, port.Published);
+
+    /// <summary>Of every node; ports of single nodes are in their <see cref="NodeUsage"/>.</summary>
+    public static string Port(PortProtocol protocol, uint number) => $"port/{(int)protocol}/{number}";
+
+    public static string Address(NetworkId network, string address) => $"{OnNetwork(network)}{address}";
+
+    /// <summary>What all claims begin with that keep this network in use.</summary>
+    public static string OnNetwork(NetworkId network) => $"network/{network.Value}/";
+
+    /// <summary>What all claims begin with that keep this secret or config in use.</summary>
+    public static string OnFile(FileId file) => $"file/{file.Value}/";
+
+    /// <summary>The prefix of the claims that keep a namespace in use. Each leads to an object's key.</summary>
+    public static string OnNamespace(string name) => $"namespace/{name}/";
+
+    public static string OnRole(string name) => $"role/{name}/";
+
+    /// <summary>The prefix of the claims that lead to the services and revisions that share with this one.</summary>
+    /// <param name="space">as stored</param>
+    public static string OnSource(string space, string nameOrId) => $"source/{space}/{nameOrId.ToLowerInvariant()}/";
+
+    /// <summary>Leads from the digest of a certificate or token to its user.</summary>
+    public static string Credential(string digest) => $"credential/{digest}";
+
+    /// <summary>What all claims begin with that keep the object; null for what is not kept so.</summary>
+    internal static string? On(IStoreObject value) => value switch
+    {
+        SwarmNetwork network => OnNetwork(network.Id),
+        TaskFile file => OnFile(file.Id),
+        ClusterNamespace space => OnNamespace(space.Name),
+        CustomRole role => OnRole(role.Name),
+        _ => null,
+    };
+
+    /// <summary>A service keeps its networks, also while it has no address there.</summary>
+    private static string Use(string network, ServiceId service) => $"{OnNetwork(new(network))}{service.Value}";
+
+    internal static IEnumerable<string> Of(IStoreObject value) =>
+        value is INamespaced { Namespace.Length: > 0 } or IRoleHolder or SwarmNetwork { SharedWith.IsEmpty: false }
+            ? OfResources(value).Concat(OfAccess(value))
+            : OfResources(value);
+
+    private static IEnumerable<string> OfAccess(IStoreObject value)
+    {
+        var owner = $"{(int)Change.TableOf(value)}/{value.Key}";
+        if (value is INamespaced { Namespace: { Length: > 0 } space })
+            yield return OnNamespace(space) + owner;
+        foreach (var other in (value as SwarmNetwork)?.SharedWith ?? [])
+            yield return OnNamespace(Namespaces.FromStored(other)) + owner;
+        foreach (var binding in (value as IRoleHolder)?.RoleBindings ?? [])
+        {
+            yield return OnRole(binding.Role) + owner;
+            yield return OnNamespace(binding.Namespace) + owner;
+        }
+    }
+
+    private static IEnumerable<string> OfResources(IStoreObject value) => value switch
+    {
+        User user => user.Credentials.Select(credential => Credential(credential.Digest)),
+        Node { Number: not 0 } node => [Node(node.Number)],
+        Service service => OfService(service),
+        ServiceRevision revision => OfSources(revision.Spec, revision.Key),
+        ServiceTask { Addresses.IsEmpty: false } task when TaskTable.HoldsNode(task) => OfAddresses(task.Addresses),
+        AttachedContainer container => OfAddresses([container.Address]),
+        ServiceNameRecord { Address: { } address } => OfAddresses([address]),
+        ServiceNameRecord name => [OnNetwork(name.Spec.Network) + name.Id],
+        StandaloneContainer container => RouteIndex.ClaimsOf(container),
+        _ => [],
+    };
+
+    private static IEnumerable<string> OfService(Service service)
+    {
+        foreach (var attachment in service.Spec.Template.Networks)
+            if (!NodeNetworks.Has(attachment.Network))
+                yield return Use(attachment.Network, service.Id);
+        foreach (var file in service.Spec.Template.AllSecrets().AddRange(service.Spec.Template.AllConfigs()))
+            yield return $"{OnFile(file.Id)}{service.Id.Value}";
+        foreach (var claim in OfAddresses(service.VirtualAddresses))
+            yield return claim;
+        foreach (var port in service.IngressPorts)
+            yield return Port(port);
+        foreach (var claim in OfSources(service.Spec, service.Key).Concat(RouteIndex.ClaimsOf(service)))
+            yield return claim;
+    }
+
+    private static string[] OfSources(ServiceSpec spec, string owner) =>
+        Dependencies.Of(spec) is { IsEmpty: false } sources
+            ? [.. sources.Select(source => OnSource(spec.Namespace, source.Service) + owner)]
+            : [];
+
+    private static IEnumerable<string> OfAddresses(ImmutableArray<NetworkAddress> addresses)
+    {
+        foreach (var address in addresses)
+        {
+            yield return Address(address.Network, address.Address);
+            if (address.Address6.Length > 0)
+                yield return Address(address.Network, address.Address6);
+        }
+    }
+}
+
+/// <summary>The claims of the next snapshot.</summary>
+internal sealed class ClaimTable(SortedMap<string> claims)
+{
+    private SortedMapBuilder<string>? _claims;
+
+    private SortedMapBuilder<string> Open => _claims ??= claims.ToBuilder();
+
+    public SortedMap<string> ToImmutable() => _claims?.ToImmutable() ?? claims;
+
+    public bool HasAny(string prefix) => ToImmutable().StartingWith(prefix).Any();
+
+    /// <param name="old">what is stored; null when the object is new</param>
+    /// <returns>the claim that another object has; null when there is none, and all is as it should be</returns>
+    public string? Replace(IStoreObject? old, IStoreObject value)
+    {
+        // Nothing changes as often as tasks, and what they have seldom does.
+        if (value is ServiceTask task && HaveSame(old as ServiceTask, task))
+            return null;
+        if (old is not null)
+            Remove(old);
+        foreach (var claim in Claim.Of(value))
+        {
+            if (Open.TryGetValue(claim, out var other) && other != value.Key)
+                return claim;
+            Open[claim] = value.Key;
+        }
+        return null;
+    }
+
+    public void Remove(IStoreObject value)
+    {
+        foreach (var claim in Claim.Of(value))
+            if (Open.GetValueOrDefault(claim) == value.Key)
+                Open.Remove(claim);
+    }
+
+    private static bool HaveSame(ServiceTask? old, ServiceTask task) => old is null
+        ? task.Addresses.IsEmpty
+        : TaskTable.HoldsNode(old) == TaskTable.HoldsNode(task) && old.Addresses.SequenceEqual(task.Addresses);
+}

@@ -1,0 +1,14 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>Secrets whose values come from a plugin.</summary>
+internal static class DriverSecrets
+{
+    public static IEnumerable<Secret> Of(StateSnapshot state, TaskTemplate template) => !template.NamesFiles()
+        ? []
+        : template.AllSecrets().Select(one => state.Secrets.GetValueOrDefault(one.Id.Value)).OfType<Secret>()
+            .Where(secret => secret.Driver is not null).DistinctBy(secret => secret.Id);
+
+    /// <returns>null unless the secret's plugin is enabled and provides secrets</returns>
+    public static PluginRecord? ProviderOf(StateSnapshot state, DriverConfig driver) =>
+        state.PluginsFor(ExtensionPoints.Secrets).FirstOrDefault(plugin => plugin.Name == driver.Name);
+}

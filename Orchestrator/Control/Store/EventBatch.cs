@@ -1,0 +1,25 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>Collects and numbers the events of one transaction.</summary>
+internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, DateTimeOffset at)
+{
+    private List<ClusterEvent>? _events;
+
+    public StateSnapshot Before => before;
+
+    public StateSnapshot After => after;
+
+    public void Add(Table table, string action, string subject, ImmutableSortedDictionary<string, string> attributes) =>
+        (_events ??= []).Add(new ClusterEvent
+        {
+            Place = new EventPlace { Index = after.Index, Number = _events.Count },
+            At = at,
+            Type = StoredKinds.Of(table).Name,
+            Action = action,
+            Subject = subject,
+            Attributes = attributes,
+        });
+
+    /// <summary>The previous event log with this batch appended.</summary>
+    public EventLog ToLog() => _events is null ? before.Events : before.Events.With(_events);
+}

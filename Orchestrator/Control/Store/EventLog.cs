@@ -1,0 +1,117 @@
+using MessagePack;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>
+/// The cluster's newest events, in their order. They are a part of the state, so that whoever leads next has them too,
+/// but the state machine decides nothing by them. Immutable.
+/// </summary>
+public sealed class EventLog
+{
+    public static readonly TimeSpan Age = TimeSpan.FromHours(24);
+
+    /// <summary>Of events: some 10 MiB.</summary>
+    public const int Limit = 20_000;
+
+    public static EventLog Empty { get; } =
+        new(ArraySegment<ClusterEvent>.Empty, EventPlace.Beginning, DateTimeOffset.MinValue);
+
+    /// <summary>Successive logs share one array. Each slot is written once, past the end of existing logs.</summary>
+    private readonly ArraySegment<ClusterEvent> _events;
+
+    private EventLog(ArraySegment<ClusterEvent> events, EventPlace forgotten, DateTimeOffset forgottenAt) =>
+        (_events, Forgotten, ForgottenAt) = (events, forgotten, forgottenAt);
+
+    /// <summary>The last place of which nothing is known any more; all that happened behind it is here.</summary>
+    public EventPlace Forgotten { get; }
+
+    /// <summary>When that was.</summary>
+    public DateTimeOffset ForgottenAt { get; }
+
+    /// <summary>Of the newest event, kept or not.</summary>
+    public DateTimeOffset NewestAt => _events.Count == 0 ? ForgottenAt : _events[^1].At;
+
+    /// <summary>Nothing is known of what happened until that index.</summary>
+    public static EventLog Behind(ulong index, DateTimeOffset at) =>
+        new(ArraySegment<ClusterEvent>.Empty, EventPlace.Behind(index), at);
+
+    public static EventLog Of(EventImage image) =>
+        new(image.Events.ToArray(), image.Forgotten, image.ForgottenAt);
+
+    public EventImage ToImage() => new() { Events = [.. _events], Forgotten = Forgotten, ForgottenAt = ForgottenAt };
+
+    /// <summary>With these behind the others, and without those that are too old or too many then.</summary>
+    public EventLog With(IReadOnlyList<ClusterEvent> news)
+    {
+        if (news.Count == 0)
+            return this;
+        var all = Append(news);
+        var newest = all[^1].At;
+        var gone = Math.Max(0, all.Count - Limit);
+        while (newest - all[gone].At > Age)
+            gone++;
+        return gone == 0
+            ? new EventLog(all, Forgotten, ForgottenAt)
+            : new EventLog(all.Slice(gone), all[gone - 1].Place, all[gone - 1].At);
+    }
+
+    /// <summary>All that are kept and happened behind that place. Nothing is copied: many ask for the first ones only.
+    /// </summary>
+    public IEnumerable<ClusterEvent> Behind(EventPlace place)
+    {
+        for (var at = Position(place); at < _events.Count; at++)
+            yield return _events[at];
+    }
+
+    public int CountBehind(EventPlace place) => _events.Count - Position(place);
+
+    /// <summary>The first that is kept and happened behind that place; null when there is none.</summary>
+    public ClusterEvent? FirstBehind(EventPlace place) =>
+        Position(place) is var at && at < _events.Count ? _events[at] : null;
+
+    /// <summary>Null when it is not kept any more, or never was.</summary>
+    public ClusterEvent? Find(EventPlace place) =>
+        FirstBehind(place.JustBefore) is { } found && found.Place == place ? found : null;
+
+    private ArraySegment<ClusterEvent> Append(IReadOnlyList<ClusterEvent> added)
+    {
+        var (array, start, count) = (_events.Array!, _events.Offset, _events.Count + added.Count);
+        // Only the first successor of this log can claim the free slots; any other one makes a copy.
+        if (start + count > array.Length
+            || Interlocked.CompareExchange(ref array[start + _events.Count], added[0], null!) is not null)
+        {
+            // The spare slots also bound how many dropped events the array keeps alive.
+            (array, start) = (new ClusterEvent[count + (count / 8)], 0);
+            _events.CopyTo(array);
+        }
+        for (var at = 0; at < added.Count; at++)
+            array[start + _events.Count + at] = added[at];
+        return new(array, start, count);
+    }
+
+    /// <summary>Of the first event behind that place.</summary>
+    private int Position(EventPlace place)
+    {
+        var (from, to) = (0, _events.Count);
+        while (from < to)
+        {
+            var middle = from + ((to - from) / 2);
+            if (_events[middle].Place.IsBehind(place))
+                to = middle;
+            else
+                from = middle + 1;
+        }
+        return from;
+    }
+}
+
+/// <summary>The events in a snapshot.</summary>
+[MessagePackObject]
+public sealed record EventImage
+{
+    [Key(0)] public EventPlace Forgotten { get; init; } = EventPlace.Beginning;
+
+    [Key(1)] public DateTimeOffset ForgottenAt { get; init; }
+
+    [Key(2)] public ImmutableArray<ClusterEvent> Events { get; init; } = [];
+}

@@ -1,0 +1,134 @@
+using System.Globalization;
+using Orchestrator.Core.Options;
+using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>How the changes of one kind become events.</summary>
+/// <param name="Actions">every action that the rule can emit</param>
+/// <param name="Emit">called for each put and delete</param>
+internal sealed record EventRule(ImmutableArray<string> Actions, Action<EventBatch, Change> Emit);
+
+/// <summary>Events are replicated state: every version must derive the same events from a log entry.</summary>
+internal static class EventRules
+{
+    /// <summary>Characters of a task's error that an event keeps.</summary>
+    private const int MaxErrorLength = 300;
+
+    private static readonly ImmutableArray<string> LifecycleActions = ["create", "update", "remove"];
+
+    public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, OfService) with
+    {
+        Actions = [.. LifecycleActions, .. AutoscaleEvents.Actions],
+    };
+
+    public static EventRule Nodes { get; } = Lifecycle<Node>(node => node.Description.Hostname, OfNode);
+
+    public static EventRule Volumes { get; } = new([.. LifecycleActions, "warning"], EmitVolume);
+
+    public static EventRule Tasks { get; } = new(
+        [
+            .. Enum.GetValues<TaskState>().Where(state => state is >= TaskState.Running and not TaskState.Remove)
+                .Select(state => state.Word()),
+            QueueEvents.Preempt, QueueEvents.Hold,
+        ],
+        EmitTask);
+
+    /// <summary>Emits <c>create</c>, <c>update</c> and <c>remove</c> with the object's name.</summary>
+    /// <param name="describeUpdate">further attributes of an update, given the old and the new object</param>
+    public static EventRule Lifecycle<T>(Func<T, string> name, Func<T, T, Attributes>? describeUpdate = null)
+        where T : class, IStoreObject => new(LifecycleActions, (batch, change) =>
+    {
+        var kind = StoredKinds.Of(change.Table);
+        var (old, next) = ((T?)kind.Find(batch.Before, change.Key), (T?)kind.Find(batch.After, change.Key));
+        var action = old is null ? "create" : next is null ? "remove" : "update";
+        var details = old is null || next is null || describeUpdate is null
+            ? StringMap.Empty
+            : describeUpdate(old, next);
+        var value = next ?? old;
+            batch.Add(change.Table, action, change.Key,
+                details.Add("name", value is null ? "" : name(value)).In((value as INamespaced)?.Namespace ?? ""));
+    });
+
+    public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,
+        StringMap.Empty.Add("name", leader.Description.Hostname).AddChange("leader", "false", "true"));
+
+    /// <summary>The transient states before Running have no events. A restart in place counts as a failure.</summary>
+    private static void EmitTask(EventBatch batch, Change change)
+    {
+        if (change.Value is ServiceTask { Status.Restarts: > 0 } restarted
+            && restarted.Status.Restarts > batch.Before.Task(restarted.Id)?.Status.Restarts)
+            batch.Add(Table.Tasks, TaskState.Failed.Word(), restarted.Key, OfTask(restarted, batch.After));
+        if (change.Value is ServiceTask { Status.CurrentState: >= TaskState.Running and var state } task
+            && state != batch.Before.Task(task.Id)?.Status.CurrentState)
+            batch.Add(Table.Tasks, state.Word(), task.Key, OfTask(task, batch.After));
+        if (change.Value is ServiceTask changed)
+            QueueEvents.EmitTask(batch, changed);
+    }
+
+    private static void EmitVolume(EventBatch batch, Change change)
+    {
+        var (old, next) = (batch.Before.Volumes.GetValueOrDefault(change.Key), (Volume?)change.Value);
+        var volume = (next ?? old)!;
+        var name = volume.PlainName;
+        var attributes = StringMap.Empty.Add("name", name).Add("node", volume.Hostname).In(volume.Namespace);
+        if (old is null || next is null)
+            batch.Add(Table.Volumes, old is null ? "create" : "remove", name, attributes);
+        else if (old.IsStale != next.IsStale)
+            batch.Add(Table.Volumes, "update", name, attributes.Add("stale", next.IsStale ? "true" : "false"));
+        if (next is { Warning.Length: > 0 } && next.Warning != old?.Warning)
+            batch.Add(Table.Volumes, "warning", name, attributes.Add("message", next.Warning));
+    }
+
+    private static Attributes OfTask(ServiceTask task, StateSnapshot state)
+    {
+        var attributes = StringMap.Empty
+            .Add("name", state.NameOf(task))
+            .Add("service", state.SpecOf(task).Name)
+            .In(state.SpecOf(task).Namespace);
+        if (task.NodeId is { } id)
+            attributes = attributes.Add("node", state.Node(id)?.Description.Hostname ?? id.Value);
+        if (MemoryPressure.HasEvicted(task))
+            attributes = attributes.Add("reason", task.Eviction!.Reason);
+        if (task.Status.Container?.ExitCode is { } code)
+            attributes = attributes.Add("exitcode", code.ToString(CultureInfo.InvariantCulture));
+        return task.Status.Error is { Length: > 0 } error
+            ? attributes.Add("error", error.Length > MaxErrorLength ? error[..MaxErrorLength] + "…" : error)
+            : attributes;
+    }
+
+    private static Attributes OfService(Service old, Service next) => StringMap.Empty
+        .AddChange("image", old.Spec.Template.Container.Image, next.Spec.Template.Container.Image)
+        .AddChange("replicas", Text(old.Spec.Mode.Replicas), Text(next.Spec.Mode.Replicas))
+        .AddChange("updatestate", old.UpdateStatus?.State.Word() ?? "", next.UpdateStatus?.State.Word() ?? "")
+        .AddRange(CanaryMessage(old, next));
+
+    /// <summary>Only with the analysis, which no older manager accepts: their events have no message.</summary>
+    private static Attributes CanaryMessage(Service old, Service next) =>
+        next.UpdateStatus?.Message is { Length: > 0 } message && message != old.UpdateStatus?.Message
+        && CanaryOptions.HasAnalysis(next.Spec)
+            ? StringMap.Empty.Add("message", message)
+            : StringMap.Empty;
+
+    private static Attributes OfNode(Node old, Node next) => StringMap.Empty
+        .AddChange("availability", old.Spec.Availability.Word(), next.Spec.Availability.Word())
+        .AddChange("role", old.Spec.Role.Word(), next.Spec.Role.Word())
+        .AddChange("state", old.Status.State.Word(), next.Status.State.Word())
+        .AddChange("memorypressure", HasPressure(old), HasPressure(next));
+
+    private static string HasPressure(Node node) => MemoryPressure.Of(node) is null ? "false" : "true";
+
+    private static Attributes AddChange(this Attributes attributes, string name, string old, string next)
+    {
+        if (old == next)
+            return attributes;
+        if (old.Length > 0)
+            attributes = attributes.Add($"{name}.old", old);
+        return next.Length > 0 ? attributes.Add($"{name}.new", next) : attributes;
+    }
+
+    private static Attributes In(this Attributes attributes, string space) =>
+        space.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, space);
+
+    private static string Text(ulong number) => number.ToString(CultureInfo.InvariantCulture);
+}

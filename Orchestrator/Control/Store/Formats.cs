@@ -1,0 +1,165 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>
+/// Which format a transaction needs. While a manager is older than the others, everybody writes what that one can read:
+/// what needs more is refused until the state's <see cref="StateSnapshot.Level"/> has risen. Pure.
+/// </summary>
+public static class Formats
+{
+    /// <summary>Of the first release; every manager that still runs knows it.</summary>
+    public const int Lowest = 4;
+
+    /// <summary>Networks, and all that has addresses on them.</summary>
+    public const int Networks = 5;
+
+    /// <summary>
+    /// Leaders say when an update is through: under an older one its status would stay "updating" for ever.
+    /// </summary>
+    public const int UpdateProgress = 6;
+
+    /// <summary>Credentials for a rollback, notices of tasks, and what agents are able to do.</summary>
+    public const int Images = 7;
+
+    /// <summary>
+    /// How updates go: since when tasks run, what failed, and the way back. Services with a task on each node, and
+    /// jobs.
+    /// </summary>
+    public const int Lifecycle = 8;
+
+    /// <summary>Secrets and configs, and services that name them.</summary>
+    public const int Secrets = 9;
+
+    /// <summary>From it on all managers keep the same events.</summary>
+    public const int Events = Secrets;
+
+    /// <summary>Hooks for events and for services, and revisions that one of them made.</summary>
+    public const int Hooks = Secrets;
+
+    /// <summary>Volumes, and the other records that version 0.3 added.</summary>
+    public const int Volumes = 10;
+
+    /// <summary>Standalone containers, and volumes that wait for their first one.</summary>
+    public const int Standalones = 11;
+
+    /// <summary>An older manager would resolve a pushed tag in a registry.</summary>
+    public const int PushedImages = Standalones;
+
+    /// <summary>Users, roles, namespaces, the security context, CA rotation and autolock.</summary>
+    public const int Teams = 12;
+
+    /// <summary>Domains, certificates, the mesh and network policies.</summary>
+    public const int Gateway = 13;
+
+    /// <summary>Pods, service names, and the moves and backups of volumes.</summary>
+    public const int Pods = 14;
+
+    /// <summary>Autoscaling, placement by usage, evictions under memory pressure, and queues.</summary>
+    public const int Usage = 15;
+
+    /// <summary>Plugins, secret drivers, and webhooks for NATS and Slack.</summary>
+    public const int Plugins = 16;
+
+    /// <summary>The records that version 0.4 added to keep data and availability through operations.</summary>
+    public const int DataSafety = 17;
+
+    /// <summary>The lowest format whose readers miss nothing of it.</summary>
+    public static int Of(Transaction transaction)
+    {
+        var format = Math.Max(transaction.Format, Lowest);
+        foreach (var change in transaction.Changes)
+            format = Math.Max(
+                change.Value is INamespaced { Namespace.Length: > 0 } ? Math.Max(format, Teams) : format,
+                StoredKinds.Of(change.Table).RequiredFormat(change.Value));
+        return format;
+    }
+
+    // Each rule below tests the newest format first.
+
+    internal static int OfCluster(Cluster cluster) => cluster switch
+    {
+        { Spec.PrometheusCredentials.Length: > 0 } => Usage,
+        { Spec.Strategy: SchedulingStrategy.Usage } => Usage,
+        { Rotation: not null } or { Successions.IsEmpty: false } or { TagKey.Length: > 0 } => Teams,
+        { UnlockKey.Length: > 0 } or { Spec: { AutoLock: true } or { ForceRotate: not 0 } } => Teams,
+        { LastNetwork: not 0 } or { Spec.AddressPools.IsEmpty: false } => Networks,
+        { Spec: { SubnetSize: not Defaults.SubnetSize } or { DataPort: not Defaults.DataPort } } => Networks,
+        _ => Lowest,
+    };
+
+    internal static int OfNode(Node node) => node switch
+    {
+        { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
+        { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
+        { Description.Networking.ProxyError.Length: > 0 } => Gateway,
+        { Tls: not null } => Teams,
+        { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Volumes,
+        { Description.Volumes: not null } or { Status.IsDataPathDown: true } => Volumes,
+        { Description.Abilities: not AgentAbilities.None } => Images,
+        { Number: not 0 } or { Description.Networking: not null } => Networks,
+        _ => Lowest,
+    };
+
+    internal static int OfNetwork(SwarmNetwork network) =>
+        !network.SharedWith.IsEmpty ? Teams : network.ExtraSubnets.IsEmpty ? Networks : Volumes;
+
+    internal static int OfNamespace(ClusterNamespace space) => space.Queue is null ? Teams : Usage;
+
+    internal static int OfVolume(Volume volume) => volume switch
+    {
+        { Hold: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => DataSafety,
+        { Hold: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Pods,
+        _ => Volumes,
+    };
+
+    internal static int OfPlacement(PlacementRecord row) => row.Home is null ? Volumes : DataSafety;
+
+    internal static int OfBackupRun(BackupRun run) => run switch
+    {
+        { Group.Length: > 0 } or { AcceptsData: true } or { IsAlone: true } => DataSafety,
+        { ForbiddenVolumes.IsEmpty: false } or { IsOnNetworkStorage: true } => DataSafety,
+        _ => Pods,
+    };
+
+    internal static int OfFile(TaskFile file) =>
+        file.Driver is not null ? Plugins : TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
+
+    internal static int OfHook(Hook hook) => hook.Target == HookTarget.Http ? Hooks : Plugins;
+
+    internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
+
+    internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
+    {
+        { UpdateStatus: { From: not null } or { Slots: not 0 } } or { Job: not null } => Lifecycle,
+        { PreviousRegistryAuth.Length: > 0 } => Images,
+        { VirtualAddresses.IsEmpty: false } or { IngressPorts.IsEmpty: false } => Networks,
+        _ => Lowest,
+    });
+
+    internal static int OfRevision(ServiceRevision revision) =>
+        Math.Max(OfSpec(revision.Spec), revision.MadeBy.Length > 0 ? Hooks : Lowest);
+
+    internal static int OfTask(ServiceTask task) => task switch
+    {
+        { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,
+        { Status: { ImageVolumes.IsEmpty: false } or { IsRestarting: true } } => DataSafety,
+        { Nomination: not null } => Usage,
+        { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Pods,
+        { Status.Detected: not null } => Gateway,
+        { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Lifecycle,
+        { Eviction.Drains: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Lifecycle,
+        { Status.Notice.Length: > 0 } => Images,
+        { Addresses.IsEmpty: false } => Networks,
+        _ => Lowest,
+    };
+
+    private static int OfSpec(ServiceSpec spec) => spec switch
+    {
+        _ when PodFeatures.FirstOf(spec.Template) is not null => Pods,
+        { Namespace.Length: > 0 } => Teams,
+        { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Teams,
+        { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Volumes,
+        { Template.Container.NamesFiles: true } => Secrets,
+        { Template.Networks.IsEmpty: false } => Networks,
+        _ => Lowest,
+    };
+}

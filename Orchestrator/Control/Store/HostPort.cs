@@ -1,0 +1,46 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>A port of a host that at most one task can have.</summary>
+/// <param name="Address">where it listens; empty = on all addresses</param>
+public readonly record struct HostPort(PortProtocol Protocol, uint Number, string Address = "") : IComparable<HostPort>
+{
+    /// <summary>The fixed host-mode ports of a service.</summary>
+    public static IEnumerable<HostPort> Of(ServiceSpec spec) =>
+        from port in spec.Endpoint?.Ports ?? []
+        where port.Mode == PublishMode.Host && port.Published != 0 && port.PublishedEnd == 0
+        select Of(port);
+
+    /// <summary>
+    /// Ports that the system picked for a task, as its node has reported them: others get another number, or wait.
+    /// </summary>
+    public static IEnumerable<HostPort> PickedFor(ServiceTask task, ServiceSpec spec) =>
+        task.Status.Ports.IsEmpty || spec.Endpoint is not { } endpoint
+            ? []
+            : from port in task.Status.Ports
+              where port.Mode == PublishMode.Host && port.Published != 0
+                  && endpoint.Ports.Any(asked => asked is { Mode: PublishMode.Host, Published: 0 }
+                      && asked.Target == port.Target && asked.Protocol == port.Protocol)
+                  && task.Grant?.Ports.Any(granted => Of(granted).ClashesWith(Of(port))) != true
+              select Of(port);
+
+    public static HostPort Of(PortConfig port) => new(port.Protocol, port.Published, port.HostIp);
+
+    public bool ClashesWith(HostPort other) =>
+        Protocol == other.Protocol && Number == other.Number
+        && (Address.Length == 0 || other.Address.Length == 0 || Address == other.Address);
+
+    public int CompareTo(HostPort other)
+    {
+        if (Protocol != other.Protocol)
+            return Protocol.CompareTo(other.Protocol);
+        return Number != other.Number ? Number.CompareTo(other.Number) : string.CompareOrdinal(Address, other.Address);
+    }
+
+    public static bool operator <(HostPort a, HostPort b) => a.CompareTo(b) < 0;
+
+    public static bool operator >(HostPort a, HostPort b) => a.CompareTo(b) > 0;
+
+    public static bool operator <=(HostPort a, HostPort b) => a.CompareTo(b) <= 0;
+
+    public static bool operator >=(HostPort a, HostPort b) => a.CompareTo(b) >= 0;
+}

@@ -1,0 +1,12 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>Services that are scaled to zero.</summary>
+public static class IdleServices
+{
+    /// <summary>The service has no tasks on purpose, and the next request starts one.</summary>
+    public static bool IsIdle(this StateSnapshot state, Service service) =>
+        state.PolicyOf(service) is not null && ActivationOptions.ScalesToZero(service.Spec)
+        && state.ReplicasOf(service) == 0;
+}

@@ -1,0 +1,44 @@
+using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>The events of queues. They need log format 15, so no older manager derives different ones.</summary>
+internal static class QueueEvents
+{
+    public const string Preempt = "preempt";
+
+    public const string Hold = "hold";
+
+    /// <summary>Only for queue settings: every write under a quota also updates the namespace's row.</summary>
+    public static EventRule Settings { get; } = new(["update"], EmitSettings);
+
+    public static void EmitTask(EventBatch batch, ServiceTask task)
+    {
+        if (task.Eviction is { For: not null } eviction && batch.After.Level >= Formats.Usage
+            && batch.Before.Task(task.Id)?.Eviction?.For is null)
+            batch.Add(Table.Tasks, Preempt, task.Key, Of(batch, task, task.NodeId).Add("reason", eviction.Reason));
+        if (task.Nomination is { IsHold: true } hold && batch.Before.Task(task.Id)?.Nomination != hold)
+            batch.Add(Table.Tasks, Hold, task.Key, Of(batch, task, hold.Node));
+    }
+
+    private static void EmitSettings(EventBatch batch, Change change)
+    {
+        var old = batch.Before.All(StoredKinds.Namespaces).GetValueOrDefault(change.Key);
+        if (change.Value is ClusterNamespace row && !QueueSettings.AreEqual(old?.Queue, row.Queue))
+            batch.Add(Table.Namespaces, "update", row.Name, Named(row.Name, Namespaces.ToStored(row.Name))
+                .Add("queue", row.Queue is null ? "none" : string.Join(' ', row.Queue.Describe())));
+    }
+
+    private static Attributes Of(EventBatch batch, ServiceTask task, NodeId? node)
+    {
+        var spec = batch.After.SpecOf(task);
+        var attributes = Named(batch.After.NameOf(task), spec.Namespace).Add("service", spec.Name);
+        return node is { } id
+            ? attributes.Add("node", batch.After.Node(id)?.Description.Hostname ?? id.Value)
+            : attributes;
+    }
+
+    private static Attributes Named(string name, string space) => space.Length == 0
+        ? StringMap.Empty.Add("name", name)
+        : StringMap.Empty.Add("name", name).Add(ClusterEvent.NamespaceAttribute, space);
+}

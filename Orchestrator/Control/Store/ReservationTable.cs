@@ -1,0 +1,68 @@
+using System.Runtime.InteropServices;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>What the placed tasks of one namespace reserve of one resource.</summary>
+/// <param name="Leaving">the part of <paramref name="Held"/> whose tasks are stopping or evicted</param>
+public readonly record struct ReservedAmount(long Held, long Leaving);
+
+/// <summary>The next <see cref="StateSnapshot.Reservations"/>.</summary>
+internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
+{
+    private Dictionary<(string Space, string Resource), ReservedAmount>? _changes;
+
+    public static bool IsLeaving(ServiceTask task) =>
+        task.Desired > TaskState.Complete || task.Eviction is { Gentle: false };
+
+    /// <param name="old">null for a new task</param>
+    /// <param name="task">null for a removed task</param>
+    public void Replace(ServiceTask? old, ServiceTask? task, RevisionList revisions)
+    {
+        var (before, after) = (UseOf(old), UseOf(task));
+        if (before == after)
+            return;
+        if (before is { } removed)
+            Add(revisions.Find(removed.Revision)!.Spec, removed.IsLeaving, -1);
+        if (after is { } added)
+            Add(revisions.Find(added.Revision)!.Spec, added.IsLeaving, +1);
+    }
+
+    public SortedMap<ReservedAmount> ToImmutable()
+    {
+        if (_changes is null)
+            return stored;
+        var next = stored.ToBuilder();
+        foreach (var ((space, resource), change) in _changes)
+        {
+            var key = $"{space}/{resource}";
+            var (held, leaving) = stored.GetValueOrDefault(key);
+            if (held + change.Held == 0)
+                next.Remove(key);
+            else
+                next[key] = new(held + change.Held, leaving + change.Leaving);
+        }
+        return next.ToImmutable();
+    }
+
+    private static (ulong Revision, bool IsLeaving)? UseOf(ServiceTask? task) =>
+        task is not null && TaskTable.HoldsNode(task) ? (task.Revision, IsLeaving(task)) : null;
+
+    private void Add(ServiceSpec spec, bool isLeaving, int sign)
+    {
+        if (spec.Template.TotalReservations() is not { } reserved)
+            return;
+        Add(spec.Namespace, ResourceNames.Cpu, sign * reserved.NanoCpus, isLeaving);
+        Add(spec.Namespace, ResourceNames.Memory, sign * reserved.MemoryBytes, isLeaving);
+        foreach (var generic in reserved.Generic)
+            Add(spec.Namespace, ResourceNames.OfGeneric(generic.Kind), sign * generic.Count, isLeaving);
+    }
+
+    private void Add(string space, string resource, long amount, bool isLeaving)
+    {
+        if (amount == 0)
+            return;
+        ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_changes ??= [], (space, resource), out _);
+        sum = new(sum.Held + amount, sum.Leaving + (isLeaving ? amount : 0));
+    }
+}

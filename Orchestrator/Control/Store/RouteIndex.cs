@@ -1,0 +1,129 @@
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Store;
+
+internal enum RouteConflictKind
+{
+    /// <summary>Another service has the same host and path.</summary>
+    SameRoute,
+
+    /// <summary>Another namespace has the host, or an overlapping one.</summary>
+    OtherNamespace,
+
+    OtherTlsMode,
+
+    /// <summary>The service has a domain, and the other object publishes port 80 or 443.</summary>
+    PortPublished,
+
+    /// <summary>The service publishes port 80 or 443, and the other one has a domain.</summary>
+    PortOfGateway,
+}
+
+/// <param name="Subject">the service's own route or host; empty for a port</param>
+/// <param name="Other">a service, or a standalone container that publishes a port</param>
+internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, IStoreObject Other);
+
+/// <summary>
+/// Finds services by their routes and by the secrets of their domains, and decides whether routes conflict. The API
+/// calls it for the message, and apply calls it again, so that concurrent writes cannot both succeed.
+/// </summary>
+/// <remarks>
+/// Each claim ends in its owner's key and so excludes nobody: older versions stored these labels without checking them,
+/// and such a state must still load.
+/// </remarks>
+/// <param name="find">looks an object up in the whole state</param>
+internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
+{
+    private const string Routes = "route/";
+    private const string Publishers = "gateway-port/";
+
+    public static RouteIndex Of(StateSnapshot state) =>
+        new(state.Claims, (table, key) => StoredKinds.Of(table).Find(state.Unscoped, key));
+
+    public static bool HasRoutes(StateSnapshot state) => state.Claims.StartingWith(Routes).Any();
+
+    /// <summary>The prefix of the claims of the services whose domains use the secret.</summary>
+    public static string OnSecret(string space, string name) => $"route-secret/{space}/{name.ToLowerInvariant()}/";
+
+    public static IEnumerable<string> ClaimsOf(Service service)
+    {
+        foreach (var route in GatewayOptions.RoutesOf(service.Spec))
+            yield return OnRoute(route.Host, route.Path) + service.Key;
+        foreach (var name in GatewayOptions.SecretsOf(service.Spec))
+            yield return OnSecret(service.Namespace, name) + service.Key;
+        if (PublishedPort(service) > 0)
+            yield return Publishers + service.Key;
+    }
+
+    public static string[] ClaimsOf(StandaloneContainer container) =>
+        PublishedPort(container) > 0 ? [Publishers + container.Key] : [];
+
+    /// <returns>80 or 443 if the object publishes that port, otherwise 0</returns>
+    public static uint PublishedPort(IStoreObject value) => value switch
+    {
+        Service { Spec.Endpoint.Ports: { IsEmpty: false } ports } => GatewayRules.GatewayPortIn(ports),
+        StandaloneContainer { IsActive: true } container => GatewayRules.GatewayPortIn(container.Ports),
+        _ => 0,
+    };
+
+    /// <summary>Only these changes are checked, so that a stored conflict does not block all other updates.</summary>
+    public static bool IsAffected(Service? old, Service service) =>
+        (PublishedPort(service) > 0 && (old is null || PublishedPort(old) == 0))
+        || (GatewayOptions.Domains.IsSet(service.Spec) && (old is null
+            || Differs(GatewayOptions.Domains, old, service) || Differs(GatewayOptions.Redirects, old, service)
+            || Differs(GatewayOptions.Tls, old, service)));
+
+    /// <summary>Any service with a domain; null if there is none.</summary>
+    public Service? AnyOwner() => Owners(Routes).FirstOrDefault();
+
+    public Service? OwnerOf(string host, string path) => Owners(OnRoute(host, path)).FirstOrDefault();
+
+    /// <param name="service">as it is to be stored; its stored version is ignored</param>
+    public RouteConflict? ConflictOf(Service service)
+    {
+        if (PublishedPort(service) > 0 && Owners(Routes, service).FirstOrDefault() is { } served)
+            return new(RouteConflictKind.PortOfGateway, "", served);
+        HttpRoute[] routes = [.. GatewayOptions.RoutesOf(service.Spec)];
+        if (routes.Length == 0)
+            return null;
+        // Namespaces first: the other conflicts name the owner.
+        return routes.Select(route => route.Host).Distinct().Select(host => ConflictOfHost(service, host))
+                .OfType<RouteConflict>().MinBy(conflict => conflict.Kind)
+            ?? routes.SelectMany(
+                route => Owners(OnRoute(route.Host, route.Path), service),
+                (route, other) => new RouteConflict(RouteConflictKind.SameRoute, GatewayOptions.NameOf(route), other))
+                .FirstOrDefault()
+            ?? claims.StartingWith(Publishers).Where(claim => claim.Value != service.Key)
+                .Select(claim => find(Table.Services, claim.Value) ?? find(Table.Standalones, claim.Value)!)
+                .Select(other => new RouteConflict(RouteConflictKind.PortPublished, "", other)).FirstOrDefault();
+    }
+
+    private RouteConflict? ConflictOfHost(Service service, string host)
+    {
+        // The services of a host agree with each other, so one of them represents all.
+        var sharer = Owners(OnHost(host), service).FirstOrDefault();
+        var overlapping = !host.Contains('.') ? []
+            : Owners(DomainName.IsWildcard(host) ? OnParent(host) : $"{OnParent(host)}*/", service);
+        if (overlapping.Prepend(sharer).FirstOrDefault(other => other is not null
+            && other.Namespace != service.Namespace) is { } foreign)
+            return new(RouteConflictKind.OtherNamespace, host, foreign);
+        return sharer is not null && host != DomainName.Any
+            && GatewayOptions.Tls.Of(sharer.Spec) != GatewayOptions.Tls.Of(service.Spec)
+            ? new(RouteConflictKind.OtherTlsMode, host, sharer)
+            : null;
+    }
+
+    private IEnumerable<Service> Owners(string prefix, Service? except = null) => claims.StartingWith(prefix)
+        .Where(claim => claim.Value != except?.Key).Select(claim => (Service)find(Table.Services, claim.Value)!);
+
+    private static bool Differs(ServiceOption option, Service old, Service service) =>
+        option.TextIn(old.Spec) != option.TextIn(service.Spec);
+
+    /// <summary>The first label comes last, so that a wildcard and the hosts that it matches are adjacent.</summary>
+    private static string OnParent(string host) => $"{Routes}{host.Split('.', 2).ElementAtOrDefault(1)}/";
+
+    private static string OnHost(string host) => $"{OnParent(host)}{host.Split('.', 2)[0]}/";
+
+    private static string OnRoute(string host, string path) => $"{OnHost(host)}{path}#";
+}

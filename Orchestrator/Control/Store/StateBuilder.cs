@@ -1,0 +1,193 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>The next snapshot in the making: the tables and every index on them, changed together.</summary>
+internal sealed class StateBuilder
+{
+    private readonly StateSnapshot _state;
+
+    /// <summary>By table number; null until the first write. Tasks are in <see cref="_tasks"/> instead.</summary>
+    private readonly ITableBuilder?[] _tables;
+
+    private readonly SortedMapBuilder<string> _names;
+    private readonly GroupedMapBuilder<Volume> _volumesByNode;
+    private readonly ClaimTable _claims;
+    private readonly ServiceContents _contents;
+    private readonly TaskTable _tasks;
+
+    /// <param name="changes">how many are to come, at most</param>
+    public StateBuilder(StateSnapshot state, int changes)
+    {
+        _state = state;
+        _tables = new ITableBuilder?[state.Tables.Length];
+        _names = state.Names.ToBuilder();
+        _volumesByNode = new(state.VolumesByNode);
+        _claims = new ClaimTable(state.Claims);
+        Level = state.Level;
+        _contents = new ServiceContents(state.ByService, changes);
+        _tasks = new TaskTable(state, _contents);
+    }
+
+    /// <inheritdoc cref="StateSnapshot.Level"/>
+    public int Level { get; set; }
+
+    public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
+    {
+        value = table == Table.Tasks ? _tasks.Find(key)
+            : _tables[(int)table] is { } written ? written.Find(key)
+            : StoredKinds.Of(table).Find(_state, key);
+        return value is not null;
+    }
+
+    /// <summary>Puts the object under its key and keeps unique what has to be.</summary>
+    /// <param name="old">what is stored under the key; null when it is new</param>
+    /// <param name="meta">replaces the object's own</param>
+    public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
+    {
+        if (old?.UniqueName != value.UniqueName && !TryRename(table, old, value))
+            return new Refusal(RefusalKind.NameTaken, $"{table}/{value.UniqueName}");
+        if (_claims.Replace(old, value) is { } taken)
+            return new Refusal(RefusalKind.Stale, taken);
+        if (value is ServiceTask task)
+            return PutTask((ServiceTask?)old, task, meta ?? task.Meta);
+        if (meta is not null)
+            value = value.WithMeta(meta);
+        Writable(table).Put(value);
+        _tasks.AddUsage(old as StandaloneContainer, -1);
+        _tasks.AddUsage(value as StandaloneContainer, +1);
+        AddToIndexes(value);
+        return null;
+    }
+
+    /// <summary>Refuses routes that conflict with others. Not for loading, which must accept what was stored.</summary>
+    public Refusal? CheckRoutes(IStoreObject? old, IStoreObject value) =>
+        Level >= Formats.Gateway && value is Service service && RouteIndex.IsAffected((Service?)old, service)
+        && new RouteIndex(_claims.ToImmutable(), (table, key) => TryFind(table, key, out var found) ? found : null)
+            .ConflictOf(service) is not null
+            ? new Refusal(RefusalKind.Stale, $"the routes of {Table.Services}/{service.Key}")
+            : null;
+
+    /// <summary>The state that consists of these objects, parents before children.</summary>
+    /// <returns>why they do not fit together; null when they do</returns>
+    public Refusal? Load(ImmutableArray<IStoreObject> objects)
+    {
+        foreach (var value in objects)
+        {
+            var table = Change.TableOf(value);
+            if (TryFind(table, value.Key, out _))
+                return new Refusal(RefusalKind.Exists, $"{table}/{value.Key}");
+            if (Put(table, null, value) is { } refusal)
+                return refusal;
+        }
+        return null;
+    }
+
+    /// <summary>Removes the object; what something uses stays: revisions, networks, secrets and configs.</summary>
+    public Refusal? Delete(Table table, IStoreObject stored)
+    {
+        if ((stored is ServiceRevision revision && IsUsed(revision))
+            || (Level >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
+                && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name)))
+            || (Claim.On(stored) is { } use && _claims.HasAny(use)))
+            return new Refusal(RefusalKind.InUse, $"{table}/{stored.Key}");
+        Forget(table, stored);
+        _claims.Remove(stored);
+        if (stored is ServiceTask task)
+            _tasks.Remove(task);
+        else
+            Writable(table).Remove(stored.Key);
+        _tasks.AddUsage(stored as StandaloneContainer, -1);
+        RemoveFromIndexes(stored);
+        return null;
+    }
+
+    public StateSnapshot Build(ulong index) => new()
+    {
+        Index = index,
+        Level = Level,
+        Tables = BuildTables(),
+        Names = _names.ToImmutable(),
+        VolumesByNode = _volumesByNode.ToImmutable(),
+        Claims = _claims.ToImmutable(),
+        ByService = _contents.ToImmutable(),
+        ByNode = _tasks.ByNode,
+        Unplaced = _tasks.Unplaced,
+        Sharers = _tasks.Sharers,
+        Usage = _tasks.Usage,
+        Reservations = _tasks.Reservations,
+    };
+
+    private ImmutableArray<object> BuildTables()
+    {
+        var tables = _state.Tables.AsSpan().ToArray();
+        for (var i = 0; i < tables.Length; i++)
+            if (_tables[i] is { } written)
+                tables[i] = written.ToImmutable();
+        tables[(int)Table.Tasks] = _tasks.All;
+        return ImmutableCollectionsMarshal.AsImmutableArray(tables);
+    }
+
+    private ITableBuilder Writable(Table table) => _tables[(int)table] ??= StoredKinds.Of(table).ToBuilder(_state);
+
+    private Node? FindNode(NodeId id) =>
+        _tables[(int)Table.Nodes] is { } written ? (Node?)written.Find(id.Value) : _state.Node(id);
+
+    private Refusal? PutTask(ServiceTask? old, ServiceTask task, ObjectMeta meta)
+    {
+        Invariant.Require(old is null || old.ServiceId == task.ServiceId, "a task stays with its service");
+        var content = _contents[task.ServiceId];
+        if (content.Revisions.Find(task.Revision) is not { } revision)
+            return new Refusal(
+                RefusalKind.Missing, $"{Table.Revisions}/{ServiceRevision.KeyOf(task.ServiceId, task.Revision)}");
+        // Each entry of the log brings ids of its own: all tasks of a service or a node would keep one each.
+        var node = task.NodeId is { } id && FindNode(id) is { } known ? known.Id : task.NodeId;
+        _tasks.Put(old, task with { Meta = meta, ServiceId = revision.ServiceId, NodeId = node }, content);
+        return null;
+    }
+
+    private bool IsUsed(ServiceRevision revision) =>
+        _contents[revision.ServiceId].Tasks.Values.Any(task => task.Revision == revision.Number);
+
+    private void AddToIndexes(IStoreObject value)
+    {
+        if (value is Volume volume)
+            _volumesByNode.Open(volume.NodeId.Value)[volume.Key] = volume;
+        else if (value is ServiceRevision revision)
+        {
+            var content = _contents[revision.ServiceId];
+            content.Revisions = content.Revisions.With(revision);
+        }
+    }
+
+    private void RemoveFromIndexes(IStoreObject value)
+    {
+        if (value is Volume volume)
+            _volumesByNode.Open(volume.NodeId.Value).Remove(volume.Key);
+        else if (value is ServiceRevision revision)
+        {
+            var content = _contents[revision.ServiceId];
+            content.Revisions = content.Revisions.Without(revision.Number);
+        }
+    }
+
+    /// <returns>false if another object has the new name</returns>
+    private bool TryRename(Table table, IStoreObject? old, IStoreObject value)
+    {
+        var name = value.UniqueName is { } unique ? StateSnapshot.NameKey(table, unique) : null;
+        if (name is not null && _names.TryGetValue(name, out var owner) && owner != value.Key)
+            return false;
+        Forget(table, old);
+        if (name is not null)
+            _names[name] = value.Key;
+        return true;
+    }
+
+    private void Forget(Table table, IStoreObject? old)
+    {
+        if (old?.UniqueName is { } name)
+            _names.Remove(StateSnapshot.NameKey(table, name));
+    }
+}

@@ -1,0 +1,27 @@
+using MessagePack;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>
+/// The state as it is written to a snapshot: every object, parents before children, each table in key order.
+/// </summary>
+[MessagePackObject]
+public sealed record StateImage
+{
+    public const int CurrentFormat = Transaction.CurrentFormat;
+
+    /// <summary>The state's <see cref="StateSnapshot.Level"/>: whoever knows that can read all that is in it.</summary>
+    [Key(0)] public int Format { get; init; } = CurrentFormat;
+
+    [Key(1)] public ImmutableArray<IStoreObject> Objects { get; init; } = [];
+
+    /// <summary>Null while an older manager could be sent it: that one keeps none.</summary>
+    [Key(2)] public EventImage? Events { get; init; }
+
+    public static StateImage Of(StateSnapshot state) => new()
+    {
+        Format = state.Level,
+        Events = state.Level >= Formats.Events ? state.Events.ToImage() : null,
+        Objects = [.. StoredKinds.All.SelectMany(kind => kind.Objects(state))],
+    };
+}

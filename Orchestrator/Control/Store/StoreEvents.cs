@@ -1,0 +1,33 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>Derives the events of a transaction from the rules of the kinds that it changes. Pure.</summary>
+internal static class StoreEvents
+{
+    /// <param name="before">the state that the transaction was applied to</param>
+    /// <param name="after">the state that came of it</param>
+    public static EventLog After(StateSnapshot before, Transaction transaction, StateSnapshot after)
+    {
+        var at = MomentOf(before.Events, transaction);
+        // Managers of older versions have told none until now: from here on all of them have the same.
+        if (before.Level < Formats.Events && after.Level >= Formats.Events && before.Cluster is not null)
+            return EventLog.Behind(after.Index, at);
+        var batch = new EventBatch(before, after, at);
+        foreach (var change in transaction.Changes)
+            if (change.Kind != ChangeKind.Require)
+                StoredKinds.Of(change.Table).Events?.Emit(batch, change);
+        if (transaction.Leader.Length > 0 && after.Nodes.GetValueOrDefault(transaction.Leader) is { } leader)
+            EventRules.EmitNewLeader(batch, leader);
+        return batch.ToLog();
+    }
+
+    /// <summary>When it was proposed, or about that, when an older version did it; never back in time.</summary>
+    private static DateTimeOffset MomentOf(EventLog events, Transaction transaction)
+    {
+        var at = transaction.At;
+        if (at == default)
+            foreach (var change in transaction.Changes)
+                if (change.Value is { Meta.UpdatedAt: var updated } && updated > at)
+                    at = updated;
+        return at > events.NewestAt ? at : events.NewestAt;
+    }
+}

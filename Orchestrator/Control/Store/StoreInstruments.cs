@@ -1,0 +1,15 @@
+using System.Diagnostics.Metrics;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>What the replicated state counts.</summary>
+/// <remarks>Readers take no lock here, so Docker's times of reads have no counterpart.</remarks>
+internal static class StoreInstruments
+{
+    public static readonly Histogram<double> Writes = Instruments.Seconds(
+        "swarm_store_write_tx_latency_seconds", "Raft store write tx latency.");
+
+    public static readonly Histogram<double> Applying = Instruments.Seconds(
+        "swarm_store_memory_store_lock_duration_seconds",
+        "Duration for which the raft memory store lock was held.");
+}

@@ -1,0 +1,176 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>
+/// The schema of the store. Apply, snapshots, backups, diffs, events and format checks use these descriptors.
+/// </summary>
+internal static class StoredKinds
+{
+    /// <summary>
+    /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
+    /// its state would diverge. Lower formats stay readable.
+    /// </summary>
+    public const int CurrentFormat = 17;
+
+    public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfCluster,
+    };
+
+    public static readonly StoredKind<Node> Nodes = new(Table.Nodes, "node", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfNode,
+        Events = EventRules.Nodes,
+    };
+
+    public static readonly StoredKind<SwarmNetwork> Networks = new(Table.Networks, "network", Formats.Networks)
+    {
+        FieldFormat = Formats.OfNetwork,
+        Events = EventRules.Lifecycle<SwarmNetwork>(network => network.Spec.Name),
+    };
+
+    public static readonly StoredKind<Secret> Secrets = new(Table.Secrets, "secret", Formats.Secrets)
+    {
+        FieldFormat = Formats.OfFile,
+        Events = EventRules.Lifecycle<Secret>(secret => secret.Name),
+    };
+
+    public static readonly StoredKind<Config> Configs = new(Table.Configs, "config", Formats.Secrets)
+    {
+        FieldFormat = Formats.OfFile,
+        Events = EventRules.Lifecycle<Config>(config => config.Name),
+    };
+
+    public static readonly StoredKind<Hook> Hooks =
+        new(Table.Hooks, "webhook", Formats.Hooks) { FieldFormat = Formats.OfHook };
+
+    public static readonly StoredKind<Service> Services = new(Table.Services, "service", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfService,
+        Events = EventRules.Services,
+    };
+
+    public static readonly StoredKind<ServiceHook> ServiceHooks =
+        new(Table.ServiceHooks, "deploy webhook", Formats.Hooks);
+
+    public static readonly StoredKind<Volume> Volumes = new(Table.Volumes, "volume", Formats.Volumes)
+    {
+        FieldFormat = Formats.OfVolume,
+        Events = EventRules.Volumes,
+    };
+
+    public static readonly StoredKind<ServiceRevision> Revisions = new(Table.Revisions, "revision", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfRevision,
+    };
+
+    public static readonly StoredKind<ServiceTask> Tasks = new(Table.Tasks, "task", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfTask,
+        Events = EventRules.Tasks,
+    };
+
+    public static readonly StoredKind<AttachedContainer> Containers = new(
+        Table.Containers, "container", Formats.Networks)
+    {
+        FieldFormat = Formats.OfContainer,
+    };
+
+    public static readonly StoredKind<PageToken> PageTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
+
+    public static readonly StoredKind<PlacementRecord> Placements =
+        new(Table.Placements, "placement", Formats.Volumes) { FieldFormat = Formats.OfPlacement };
+
+    public static readonly StoredKind<StandaloneContainer> Standalones =
+        new(Table.Standalones, "standalone container", Formats.Standalones);
+
+    public static readonly StoredKind<UnplacedVolume> UnplacedVolumes =
+        new(Table.UnplacedVolumes, "unplaced volume", Formats.Standalones);
+
+    public static readonly StoredKind<StandaloneSequence> StandaloneSequences =
+        new(Table.StandaloneSequences, "placement sequence", Formats.Standalones);
+
+    public static readonly StoredKind<ClusterNamespace> Namespaces = new(Table.Namespaces, "namespace", Formats.Teams)
+    {
+        FieldFormat = Formats.OfNamespace,
+        Events = QueueEvents.Settings,
+    };
+
+    public static readonly StoredKind<User> Users = new(Table.Users, "user", Formats.Teams);
+
+    public static readonly StoredKind<CustomRole> Roles = new(Table.Roles, "role", Formats.Teams);
+
+    public static readonly StoredKind<AccessSettings> Access =
+        new(Table.AccessSettings, "access setting", Formats.Teams);
+
+    public static readonly StoredKind<IdentityProvider> IdentityProviders =
+        new(Table.IdentityProviders, "identity provider", Formats.Teams);
+
+    public static readonly StoredKind<ServiceAccount> ServiceAccounts =
+        new(Table.ServiceAccounts, "service account", Formats.Teams);
+
+    public static readonly StoredKind<GatewaySettings> Gateway =
+        new(Table.GatewaySettings, "gateway setting", Formats.Gateway);
+
+    public static readonly StoredKind<DomainCertificate> Certificates =
+        new(Table.Certificates, "certificate", Formats.Gateway) { Events = CertificateEvents.Rule };
+
+    public static readonly StoredKind<AcmeSettings> Acme = new(Table.AcmeSettings, "ACME setting", Formats.Gateway);
+
+    public static readonly StoredKind<AcmeAccount> AcmeAccounts =
+        new(Table.AcmeAccounts, "ACME account", Formats.Gateway);
+
+    public static readonly StoredKind<InternalCa> InternalCas = new(Table.InternalCas, "internal CA", Formats.Gateway);
+
+    public static readonly StoredKind<ServiceNameRecord> ServiceNames = new(
+        Table.ServiceNames, "service-name", Formats.Pods)
+    {
+        Events = EventRules.Lifecycle<ServiceNameRecord>(name => name.Spec.Name),
+    };
+
+    public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume-move", Formats.Pods)
+    {
+        Events = VolumeMoveEvents.Rule,
+    };
+
+    public static readonly StoredKind<BackupPolicy> BackupPolicies =
+        new(Table.BackupPolicies, "backup-policy", Formats.Pods) { Events = BackupEvents.Policies };
+
+    public static readonly StoredKind<BackupRun> BackupRuns = new(Table.BackupRuns, "backup", Formats.Pods)
+    {
+        Events = BackupEvents.Runs,
+        FieldFormat = Formats.OfBackupRun,
+    };
+
+    public static readonly StoredKind<AutoscaleRecord> Autoscalers =
+        new(Table.Autoscalers, "autoscaler", Formats.Usage) { Events = AutoscaleEvents.Rule };
+
+    public static readonly StoredKind<PluginRecord> Plugins =
+        new(Table.Plugins, "plugin", Formats.Plugins) { Events = PluginEvents.Rule };
+
+    /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
+    public static readonly ImmutableArray<StoredKind> All =
+    [
+        Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
+        Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
+        Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
+        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins,
+    ];
+
+    /// <summary>Indexed by table number.</summary>
+    public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];
+
+    public static IEnumerable<StoredKind> WithEvents => All.Where(kind => kind.Events is { Actions.IsEmpty: false });
+
+    public static StoredKind Of(Table table) => ByTable[(int)table];
+
+    public static StoredKind Of(IStoreObject value)
+    {
+        // Fast path: most changes are task changes.
+        if (value is ServiceTask)
+            return Tasks;
+        foreach (var kind in ByTable)
+            if (kind.RecordType == value.GetType())
+                return kind;
+        throw new InvariantException($"{value.GetType().Name} has no descriptor in {nameof(StoredKinds)}");
+    }
+}

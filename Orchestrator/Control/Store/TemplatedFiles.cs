@@ -1,0 +1,16 @@
+using System.Text;
+using Orchestrator.Core.Templating;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>Finds the template fields in secrets and configs that need <see cref="AgentAbilities.Pods"/>.</summary>
+public static class TemplatedFiles
+{
+    public static bool HasPodFields(TaskFile? file) =>
+        file is { IsTemplate: true } && TemplateExpander.HasPodFields(Encoding.UTF8.GetString(file.Data.Span));
+
+    public static bool HavePodFields(StateSnapshot state, TaskTemplate template) => template.NamesFiles()
+        && template.AllSecrets().Select(TaskFile? (one) => state.Secrets.GetValueOrDefault(one.Id.Value))
+            .Concat(template.AllConfigs().Select(one => state.Configs.GetValueOrDefault(one.Id.Value)))
+            .Any(HasPodFields);
+}

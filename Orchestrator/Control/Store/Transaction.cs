@@ -1,0 +1,76 @@
+using MessagePack;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>A decision as a list of changes, accepted or refused as a whole.</summary>
+[MessagePackObject]
+public sealed record Transaction
+{
+    /// <inheritdoc cref="StoredKinds.CurrentFormat"/>
+    public const int CurrentFormat = StoredKinds.CurrentFormat;
+
+    /// <summary>
+    /// The lowest that can carry the changes, see <see cref="Formats"/>: a state machine that knows only lower numbers
+    /// stops instead of guessing.
+    /// </summary>
+    [Key(0)] public int Format { get; init; } = Formats.Lowest;
+
+    [Key(1)] public ImmutableArray<Change> Changes { get; init; } = [];
+
+    /// <summary>When it was decided. Only events depend on it; absent in those of older versions.</summary>
+    [Key(2)] public DateTimeOffset At { get; init; }
+
+    /// <summary>Id of a node that has just become the leader, for the events; else empty.</summary>
+    [Key(3)] public string Leader { get; init; } = "";
+
+    public static Transaction Of(params ReadOnlySpan<Change> changes) => new() { Changes = [.. changes] };
+}
+
+public enum ChangeKind
+{
+    Put = 0,
+    Delete = 1,
+
+    /// <summary>
+    /// Changes nothing; refuses the transaction when the object is not the one the decision was made on.
+    /// </summary>
+    Require = 2,
+}
+
+/// <summary>One change of one object, bound to the version it was decided on.</summary>
+[MessagePackObject]
+public sealed record Change
+{
+    [Key(0)] public required ChangeKind Kind { get; init; }
+
+    [Key(1)] public required Table Table { get; init; }
+
+    [Key(2)] public required string Key { get; init; }
+
+    /// <summary>Version of the object the decision was made on; 0 = it does not exist yet.</summary>
+    [Key(3)] public ulong BasedOn { get; init; }
+
+    /// <summary>The new object of a put.</summary>
+    [Key(4)] public IStoreObject? Value { get; init; }
+
+    public static Change Create(IStoreObject value) =>
+        new() { Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, Value = value };
+
+    /// <param name="value">made from the stored object by <c>with</c>: its version is the one it was decided on</param>
+    public static Change Update(IStoreObject value)
+    {
+        Invariant.Require(value.Meta.Version > 0, "an update is made from a stored object");
+        return new()
+        {
+            Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, BasedOn = value.Meta.Version, Value = value,
+        };
+    }
+
+    public static Change Delete(IStoreObject value) =>
+        new() { Kind = ChangeKind.Delete, Table = TableOf(value), Key = value.Key, BasedOn = value.Meta.Version };
+
+    public static Change Require(IStoreObject value) =>
+        new() { Kind = ChangeKind.Require, Table = TableOf(value), Key = value.Key, BasedOn = value.Meta.Version };
+
+    public static Table TableOf(IStoreObject value) => StoredKinds.Of(value).Table;
+}

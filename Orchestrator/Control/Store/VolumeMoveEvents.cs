@@ -1,0 +1,32 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>The events of volume moves. Every version must derive the same events from a log entry.</summary>
+internal static class VolumeMoveEvents
+{
+    public static EventRule Rule { get; } = new(["start", "retry", "switch", "complete", "fail", "cancel"], Emit);
+
+    private static void Emit(EventBatch batch, Change change)
+    {
+        var old = batch.Before.All(StoredKinds.VolumeMoves).GetValueOrDefault(change.Key);
+        if (change.Value is not VolumeMove move || move.Phase == old?.Phase)
+            return;
+        var action = move.Phase switch
+        {
+            VolumeMovePhase.Preparing => old is null ? "start" : "retry",
+            VolumeMovePhase.Starting => "switch",
+            VolumeMovePhase.Completed => "complete",
+            VolumeMovePhase.Failed => "fail",
+            VolumeMovePhase.Cancelled => "cancel",
+            _ => null,
+        };
+        if (action is null)
+            return;
+        var attributes = StringMap.Empty.Add("from", move.SourceName).Add("to", move.TargetName);
+        if (move.Message.Length > 0)
+            attributes = attributes.Add("message", move.Message);
+        if (move.Namespace.Length > 0)
+            attributes = attributes.Add(ClusterEvent.NamespaceAttribute, move.Namespace);
+        foreach (var name in move.Volumes.Select(EngineNames.Plain))
+            batch.Add(Table.VolumeMoves, action, name, attributes.Add("name", name));
+    }
+}

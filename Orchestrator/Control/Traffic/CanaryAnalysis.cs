@@ -1,0 +1,160 @@
+using System.Globalization;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Traffic;
+
+internal enum CanaryStep
+{
+    Wait,
+    Promote,
+    RollBack,
+    Pause,
+}
+
+/// <param name="Reason">has no counts, so it stays the same while the analysis waits for the same thing</param>
+internal sealed record CanaryVerdict(CanaryStep Step, string Reason);
+
+/// <summary>Promotes or rolls back a canary by its error rate against the old revision's. Pure.</summary>
+internal static class CanaryAnalysis
+{
+    public const string PromotedPrefix = "canary promoted: ";
+
+    /// <summary>Fewer failures are no evidence, whatever their share.</summary>
+    private const int MinFailures = 5;
+
+    /// <summary>A brief outage fails many requests at once, but in at most two polls.</summary>
+    private const int MinFailingPolls = 3;
+
+    private const int MinCrashes = 2;
+
+    /// <summary>In standard deviations. It is high because the test is repeated after every poll.</summary>
+    private const double Confidence = 3;
+
+    /// <summary>From this error rate on, matching the old revision does not show that a canary works.</summary>
+    private const double BrokenRate = 0.5;
+
+    /// <summary>Each new message is a write, an event and a new version of the service.</summary>
+    private static readonly TimeSpan MessageInterval = TimeSpan.FromMinutes(1);
+
+    public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
+        && !service.UpdateStatus!.HasFailed && CanaryOptions.HasAnalysis(service.Spec);
+
+    public static List<ServiceTask> TasksOf(StateSnapshot state, Service service) =>
+        [.. state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)];
+
+    /// <returns>the same changes as <c>service promote</c> or <c>service abort</c>, a new message, or nothing</returns>
+    public static ImmutableArray<Change> Decide(
+        StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
+    {
+        var (step, reason) = Judge(state, service, evidence, now);
+        var (status, text) = (service.UpdateStatus!, $"{reason} ({Numbers(evidence)})");
+        switch (step)
+        {
+            case CanaryStep.Promote:
+                return [Revisions.Promoted(service, now, PromotedPrefix + text)];
+            case CanaryStep.RollBack when
+                Revisions.Back(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } back:
+                return back;
+            case CanaryStep.RollBack or CanaryStep.Pause:
+                return Becomes(status with
+                {
+                    State = UpdateState.Paused, HasFailed = true,
+                    Message = $"canary not promoted: {text}; to continue: swarmnet service promote "
+                        + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}",
+                });
+            default:
+                var message = $"canary analysis: {text}";
+                var isNews = !status.Message.StartsWith($"canary analysis: {reason} (", StringComparison.Ordinal)
+                    || (message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
+                return isNews ? Becomes(status with { State = UpdateState.Updating, Message = message }) : [];
+        }
+
+        ImmutableArray<Change> Becomes(UpdateStatus next) =>
+            [Change.Update(service with { Meta = service.Meta.Touched(now), UpdateStatus = next })];
+    }
+
+    public static CanaryVerdict Judge(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
+    {
+        var (spec, canary, old) = (service.Spec, evidence.Total.Canary, evidence.Total.Old);
+        var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));
+        var tolerance = Text($"{points:0.###} percentage point{(points == 1 ? "" : "s")}");
+        if (IsWorse(evidence.Total, points))
+            return new(CanaryStep.RollBack, $"its error rate exceeds the old revision's by more than {tolerance}");
+        if (IsWorse(evidence.SinceSuccess, points))
+            return new(CanaryStep.RollBack, Text($"its last {evidence.SinceSuccess.Canary.Failures} requests failed"));
+        if (evidence.Crashed.Count >= MinCrashes)
+            return new(CanaryStep.RollBack, Text($"its tasks crashed {evidence.Crashed.Count} times"));
+
+        var (readyAt, minimum) = (ReadyAt(state, service) + CanaryEvidence.WarmUp, CanaryOptions.MinRequests.Of(spec));
+        var start = readyAt > evidence.Since ? readyAt.Value : evidence.Since;
+        var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
+        var hasTime = now - evidence.Since < limit;
+        // A restart or a move begins the period again, which alone must not fail the update.
+        var awaited = readyAt is null ? "the canary tasks to become ready"
+            : hasTime && now < start + duration ? $"the end of the analysis period of {Text(duration)}"
+            : evidence.MissingNodes > 0 ? "all nodes to report their requests"
+            : canary.Attempts < minimum ? Text($"at least {minimum} requests to the canary")
+            : canary.ErrorRate >= BrokenRate ? "a conclusive result: most requests to the canary fail"
+            : evidence.SinceSuccess.Canary.Failures > 0 ? "a conclusive result: the canary's last request failed"
+            : canary.ErrorRate - old.ErrorRate > (points / 100) + 1e-9
+                ? $"a conclusive result: the error rates differ by more than {tolerance}, but possibly by chance"
+            : null;
+        if (awaited is null)
+            return new(CanaryStep.Promote, canary.Attempts == 0
+                ? "it received no requests, and none are required"
+                : $"its error rate is at most {tolerance} above the old revision's");
+        if (hasTime)
+            return new(CanaryStep.Wait, $"waiting for {awaited}");
+        return new((spec.Update ?? new UpdatePolicy()).FailureAction switch
+        {
+            FailureAction.Pause => CanaryStep.Pause,
+            FailureAction.Rollback => CanaryStep.RollBack,
+            FailureAction.Continue => CanaryStep.Promote,
+        }, $"the analysis waited {Text(limit)} for {awaited}");
+    }
+
+    /// <returns>when the last canary task started; null while one is missing or not ready</returns>
+    private static DateTimeOffset? ReadyAt(StateSnapshot state, Service service)
+    {
+        var (tasks, upToDate) = (TasksOf(state, service), new UpToDate(state, service));
+        var canaries = tasks.FindAll(task => task.Revision == service.TemplateRevision);
+        var isComplete = canaries.Count >= service.UpdateStatus!.Canary
+            || tasks.GroupBy(task => task.Place).All(slot => slot.Any(upToDate.Is));
+        return isComplete && canaries.TrueForAll(task => task.Status.Serves)
+            ? canaries.Max(task => task.RunningSince)
+            : null;
+    }
+
+    private static bool IsWorse(CanarySample sample, double points) =>
+        sample is { Canary.Failures: >= MinFailures, FailingPolls: >= MinFailingPolls }
+        && LeastExcess(sample.Canary, sample.Old) > points / 100;
+
+    /// <summary>
+    /// The lower confidence bound of the difference of the error rates, from their Wilson intervals. An old revision
+    /// without attempts counts as flawless.
+    /// </summary>
+    private static double LeastExcess(AttemptTally canary, AttemptTally old) =>
+        canary.ErrorRate - old.ErrorRate - double.Hypot(Margin(canary, -1), Margin(old, 1));
+
+    private static double Margin(AttemptTally tally, int side)
+    {
+        if (tally.Attempts == 0)
+            return 0;
+        var (rate, weight) = (tally.ErrorRate, Confidence * Confidence / tally.Attempts);
+        var spread = Math.Sqrt((weight * rate * (1 - rate)) + (weight * weight / 4));
+        return ((rate + (weight / 2) + (side * spread)) / (1 + weight)) - rate;
+    }
+
+    private static string Numbers(CanaryEvidence evidence) =>
+        $"failed requests: canary {Text(evidence.Total.Canary)}, old revision {Text(evidence.Total.Old)}"
+        + (evidence.MissingNodes > 0 ? Text($"; nodes that did not respond: {evidence.MissingNodes}") : "");
+
+    private static string Text(AttemptTally tally) => Text($"{tally.Failures} of {tally.Attempts}")
+        + (tally.Failures > 0 ? Text($" = {tally.ErrorRate * 100:0.##}%") : "");
+
+    private static string Text(TimeSpan time) => DurationSyntax.Format(time.Ticks * TimeSpan.NanosecondsPerTick);
+
+    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,93 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Traffic;
+
+/// <summary>The attempts of both revisions over the same time.</summary>
+/// <param name="FailingPolls">polls in which the canary had failures</param>
+internal readonly record struct CanarySample(AttemptTally Canary, AttemptTally Old, int FailingPolls)
+{
+    public CanarySample Plus(AttemptTally canary, AttemptTally old) =>
+        new(Canary.Plus(canary), Old.Plus(old), FailingPolls + (canary.Failures > 0 ? 1 : 0));
+}
+
+/// <summary>What the leader has observed of one update's canary stage. A new leader starts again. Pure.</summary>
+/// <param name="Since">the start of the observation</param>
+internal sealed record CanaryEvidence(DateTimeOffset Since)
+{
+    /// <summary>A task without a readiness probe refuses connections until it listens.</summary>
+    public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(5);
+
+    /// <summary>All attempts while a canary task was ready and none was warming up.</summary>
+    public CanarySample Total { get; init; }
+
+    /// <summary>
+    /// The part of the total since the canary's last success. A canary that breaks late is ejected, and its few trial
+    /// requests would disappear in the total.
+    /// </summary>
+    public CanarySample SinceSuccess { get; init; }
+
+    /// <summary>The canary tasks that failed and were restarted.</summary>
+    public ImmutableHashSet<TaskId> Crashed { get; init; } = [];
+
+    /// <summary>Nodes that did not respond to the last poll.</summary>
+    public int MissingNodes { get; init; }
+
+    /// <summary>An increase is counted only if the totals before it were read at this time or later.</summary>
+    private DateTimeOffset CountsFrom { get; init; }
+
+    /// <summary>The last totals of each node. The first ones only set the baseline: revisions can be reused.</summary>
+    private ImmutableDictionary<NodeId, NodeTotals> Totals { get; init; } =
+        ImmutableDictionary<NodeId, NodeTotals>.Empty;
+
+    /// <param name="poll">one report for each node that is not down</param>
+    /// <param name="at">the start of the poll</param>
+    public CanaryEvidence With(
+        StateSnapshot state, Service service, IReadOnlyDictionary<NodeId, NodeTraffic> poll, DateTimeOffset at)
+    {
+        var (tasks, revision) = (CanaryAnalysis.TasksOf(state, service), service.TemplateRevision);
+        var canaries = tasks.FindAll(task => task.Revision == revision);
+        // An overtaken update may have left its own canaries, which are no standard to compare with.
+        var from = service.UpdateStatus!.From;
+        var oldRevision = tasks.Exists(task => task.Revision == from) ? from
+            : tasks.Find(task => task.Revision != revision)?.Revision ?? from;
+        var countsFrom = canaries.Select(task => task.RunningSince + WarmUp).Append(CountsFrom)
+            .Append(canaries.Exists(task => task.Status.Serves) ? null : at).Max()!.Value;
+        var (canary, old, totals) = (default(AttemptTally), default(AttemptTally), Totals.ToBuilder());
+        foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
+        {
+            var now = totals[node] =
+                new NodeTotals(at, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
+            if (Totals.TryGetValue(node, out var before) && before.At >= countsFrom)
+                (canary, old) = (canary.Plus(now.Since(before, revision)), old.Plus(now.Since(before, oldRevision)));
+        }
+        return this with
+        {
+            Total = Total.Plus(canary, old),
+            SinceSuccess = canary.Failures < canary.Attempts ? default : SinceSuccess.Plus(canary, old),
+            Crashed = Crashed.Union(canaries.Where(task => FollowsCrash(state, task))
+                .Select(task => task.Restart!.Replaces)),
+            MissingNodes = poll.Values.Count(traffic => traffic.Error.Length > 0),
+            CountsFrom = countsFrom,
+            Totals = totals.ToImmutable(),
+        };
+    }
+
+    /// <summary>
+    /// A move inherits the number of failures, so the predecessor decides. A short task history loses a crashed one
+    /// before its successor runs, and a moved one usually afterwards.
+    /// </summary>
+    private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
+        task.Restart is { Failures: > 0 } restart
+        && (state.Task(restart.Replaces) is { } former
+            ? former.Status.State == TaskState.Failed
+            : task.RunningSince is null);
+
+    private sealed record NodeTotals(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
+    {
+        public AttemptTally Since(NodeTotals before, ulong? revision) =>
+            Of(revision).Since(before.Epoch == Epoch ? before.Of(revision) : default);
+
+        private AttemptTally Of(ulong? revision) =>
+            AttemptTally.Of(Rows.FirstOrDefault(row => row.Revision == revision));
+    }
+}

@@ -1,0 +1,37 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Traffic;
+
+/// <summary>The share of requests for the canary tasks of an update. Pure.</summary>
+internal static class CanarySplit
+{
+    /// <summary>An analysis always has a split: the proxy ejects the canaries of a split only briefly.</summary>
+    public static TrafficSplit? Of(StateSnapshot state, Service service) =>
+        IsCanaryStage(service) && IsRequested(service.Spec)
+            ? new TrafficSplit
+            {
+                Revision = service.TemplateRevision,
+                Percent = CanaryOptions.Traffic.Of(service.Spec) ?? PercentOfTasks(state, service),
+            }
+            : null;
+
+    public static bool IsRequested(ServiceSpec spec) =>
+        CanaryOptions.Traffic.IsSet(spec) || CanaryOptions.HasAnalysis(spec);
+
+    /// <summary>
+    /// From the start of an update to its promotion, rollback or completion. An update that is paused by a failure
+    /// stays in the stage, so its canaries get no more requests than before.
+    /// </summary>
+    public static bool IsCanaryStage(Service service) =>
+        service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, Canary: > 0, From: { } from }
+        && from != service.TemplateRevision;
+
+    private static int PercentOfTasks(StateSnapshot state, Service service)
+    {
+        var ready = state.TasksOf(service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete && task.Status.Serves).ToList();
+        var canaries = ready.Count(task => task.Revision == service.TemplateRevision);
+        return Math.Max(1, 100 * canaries / Math.Max(1, ready.Count));
+    }
+}

@@ -1,0 +1,27 @@
+using System.Runtime.InteropServices;
+
+namespace Orchestrator.Control.Usage.History;
+
+/// <summary>The deployments and the scaling of a service during one step. Stored as it is in memory.</summary>
+/// <param name="Time">of the last change, in Unix seconds</param>
+/// <param name="Revision">of the last deployment; 0 without one</param>
+/// <param name="From">replicas before the first scaling</param>
+/// <param name="To">replicas after the last scaling</param>
+[StructLayout(LayoutKind.Sequential, Pack = 1)]
+public readonly record struct HistoryMark(
+    uint Time, uint Revision, uint From, uint To, ushort Deployments, ushort Scalings)
+{
+    public static HistoryMark Deployment(long time, ulong revision) =>
+        new((uint)time, uint.CreateSaturating(revision), 0, 0, 1, 0);
+
+    public static HistoryMark Scaling(long time, ulong from, ulong to) =>
+        new((uint)time, 0, uint.CreateSaturating(from), uint.CreateSaturating(to), 0, 1);
+
+    public HistoryMark Then(HistoryMark later) => new(
+        later.Time,
+        later.Deployments > 0 ? later.Revision : Revision,
+        Scalings > 0 ? From : later.From,
+        later.Scalings > 0 ? later.To : To,
+        ushort.CreateSaturating(Deployments + later.Deployments),
+        ushort.CreateSaturating(Scalings + later.Scalings));
+}

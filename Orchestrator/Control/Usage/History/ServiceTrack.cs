@@ -1,0 +1,132 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Usage.History;
+
+/// <summary>Sums the samples of one service's tasks, and notices its deployments, scaling and OOM kills.</summary>
+internal sealed class ServiceTrack(ServiceId id)
+{
+    /// <summary>With fewer of the tasks sampled, an estimate of the sum could look like a change of load.</summary>
+    private const double MinCoverage = 0.8;
+
+    /// <summary>A throttled task is measured slightly below its limit.</summary>
+    private const double AtLimit = 0.9;
+
+    private readonly ulong _key = HistoryRow.KeyOf(id);
+    private MetricAccumulator _step;
+    private HistoryMark? _mark;
+    private Sums _sums;
+
+    private Service? _service;
+    private ulong _replicas;
+    private double _cpuLimit = double.NaN;
+
+    // The task maps as last counted, compared by reference.
+    private object? _tasks;
+    private SortedMap<ServiceTask>? _failures;
+    private int _running;
+    private int _expected;
+
+    public void Add(UsageRates task)
+    {
+        _sums.Count++;
+        _sums.Cpu += task.Cpu;
+        _sums.Memory += task.Memory;
+        _sums.NetworkIn += task.NetworkIn;
+        _sums.NetworkOut += task.NetworkOut;
+        _sums.MaxCpu = Math.Max(_sums.MaxCpu, task.Cpu);
+        _sums.MaxMemory = Math.Max(_sums.MaxMemory, task.Memory);
+    }
+
+    /// <summary>Ends the sample that the calls of <see cref="Add(UsageRates)"/> belong to.</summary>
+    /// <param name="since">changes before this time have been recorded</param>
+    public void EndSample(
+        StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset since, DateTimeOffset now)
+    {
+        FollowSpec(state, service, since, now.ToUnixTimeSeconds());
+        FollowFailures(state, since);
+        // A task needs two readings before it is reported.
+        CountTasks(state, now - (2 * usage.Period) - TimeSpan.FromSeconds(5));
+        var scale = _sums.Count == 0 ? (_running == 0 ? 1 : double.NaN)
+            : _sums.Count >= _expected ? 1
+            : _sums.Count >= MinCoverage * _expected ? (double)_expected / _sums.Count
+            : double.NaN;
+        _step.Add(UsageMetric.Cpu, _sums.Cpu * scale);
+        _step.Add(UsageMetric.Memory, _sums.Memory * scale);
+        _step.Add(UsageMetric.NetworkIn, _sums.NetworkIn * scale);
+        _step.Add(UsageMetric.NetworkOut, _sums.NetworkOut * scale);
+        _step.Add(UsageMetric.Tasks, _running);
+        if (usage.RequestsOf(id) is { IsComplete: true } requests)
+            _step.Add(UsageMetric.Requests, requests.PerSecond);
+        if (_sums.Count > 0)
+        {
+            _step.Add(UsageMetric.PeakTaskCpu, _sums.MaxCpu);
+            _step.Add(UsageMetric.PeakTaskMemory, _sums.MaxMemory);
+            _step.Add(UsageMetric.BusiestTaskCpu, _sums.MaxCpu);
+            _step.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimit * _cpuLimit ? 1 : 0);
+        }
+        _sums = default;
+    }
+
+    public void EndStep(List<HistoryRow> rows)
+    {
+        rows.Add(_step.ToRow(_key));
+        if (_mark is { } mark)
+            rows.Add(HistoryRow.Of(_key, mark));
+        (_step, _mark) = (default, null);
+    }
+
+    private void FollowSpec(StateSnapshot state, Service service, DateTimeOffset since, long now)
+    {
+        var replicas = state.ScaledSpecOf(service).Mode.AtOnce;
+        if (_service is null)
+        {
+            if (state.Revision(id, service.TemplateRevision) is { } template && template.Meta.CreatedAt >= since)
+                Add(HistoryMark.Deployment(now, template.Number));
+        }
+        else
+        {
+            if (service.TemplateRevision != _service.TemplateRevision)
+                Add(HistoryMark.Deployment(now, service.Revision));
+            if (replicas != _replicas && !service.Spec.Mode.IsPerNode)
+                Add(HistoryMark.Scaling(now, _replicas, replicas));
+        }
+        if (!ReferenceEquals(service, _service))
+            _cpuLimit = service.Spec.Template.TotalLimits() is { NanoCpus: > 0 and var nano } ? nano / 1e9 : double.NaN;
+        (_service, _replicas) = (service, replicas);
+    }
+
+    private void FollowFailures(StateSnapshot state, DateTimeOffset since)
+    {
+        var failures = state.FailuresOf(id);
+        if (ReferenceEquals(failures, _failures))
+            return;
+        foreach (var task in failures.Values)
+            if ((_failures is null ? task.Meta.UpdatedAt >= since : !_failures.ContainsKey(task.Key))
+                && OomKills.LimitOf(state, task) is { } limit)
+                _step.Add(UsageMetric.OomKillLimit, limit);
+        _failures = failures;
+    }
+
+    private void CountTasks(StateSnapshot state, DateTimeOffset reportedIfOlder)
+    {
+        var tasks = state.TasksOf(id);
+        if (ReferenceEquals(tasks, _tasks) && _expected == _running)
+            return;
+        (_tasks, _running, _expected) = (tasks, 0, 0);
+        foreach (var task in tasks.Values)
+            if (task.Status.State == TaskState.Running && task.Desired <= TaskState.Complete)
+            {
+                _running++;
+                _expected += task.RunningSince > reportedIfOlder ? 0 : 1;
+            }
+    }
+
+    private void Add(HistoryMark mark) => _mark = _mark?.Then(mark) ?? mark;
+
+    private struct Sums
+    {
+        public int Count;
+        public double Cpu, Memory, NetworkIn, NetworkOut, MaxCpu, MaxMemory;
+    }
+}

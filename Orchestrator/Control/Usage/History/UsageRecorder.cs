@@ -1,0 +1,127 @@
+using System.Runtime.InteropServices;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Usage.History;
+
+/// <summary>Folds the leader's snapshots into frames of the finest tier.</summary>
+/// <param name="since">the end of the stored history: later deployments and OOM kills are not recorded yet</param>
+public sealed class UsageRecorder(DateTimeOffset since)
+{
+    public const int MaxServices = 10_000;
+    public const int MaxNodes = 5_000;
+
+    /// <summary>Each service may have a mark too.</summary>
+    public const int MaxRows = (2 * MaxServices) + MaxNodes;
+
+    /// <summary>Samples between two scans of a cluster with more services than are recorded.</summary>
+    private const int SamplesPerSelection = 300;
+
+    private readonly Dictionary<ServiceId, ServiceTrack> _services = [];
+    private readonly Dictionary<NodeId, MetricAccumulator> _nodes = [];
+    private readonly List<HistoryRow> _rows = [];
+    private DateTimeOffset _since = since;
+    private long? _step;
+    private object? _selectedFrom;
+    private int _untilSelection;
+
+    public int ServiceLimit { get; init; } = MaxServices;
+
+    /// <summary>Ends the frame of the previous step, if <paramref name="now"/> is in another step.</summary>
+    /// <returns>rows in the order of their keys, valid until the next call; null if no frame has ended</returns>
+    public (long Start, List<HistoryRow> Rows)? TakeFrame(DateTimeOffset now)
+    {
+        if (_step is not { } start || start == StepOf(now))
+            return null;
+        _rows.Clear();
+        foreach (var track in _services.Values)
+            track.EndStep(_rows);
+        foreach (var (node, sums) in _nodes)
+            _rows.Add(sums.ToRow(HistoryRow.KeyOf(node)));
+        _rows.Sort(static (a, b) => a.Key.CompareTo(b.Key));
+        _nodes.Clear();
+        _step = null;
+        return (start, _rows);
+    }
+
+    /// <summary>Call <see cref="TakeFrame"/> with the same time first.</summary>
+    public void Sample(StateSnapshot state, UsageSnapshot usage, DateTimeOffset now)
+    {
+        if (usage.Nodes.Count == 0)
+            return;
+        _step = StepOf(now);
+        Select(state);
+        foreach (var node in usage.Nodes.Values)
+            foreach (var task in node.Report.Tasks)
+                if (_services.TryGetValue(task.ServiceId, out var track))
+                    track.Add(task.Rates);
+        foreach (var (id, track) in _services)
+            if (state.Service(id) is { } service)
+                track.EndSample(state, service, usage, _since, now);
+            else
+                _services.Remove(id);
+        foreach (var node in state.Nodes.Values.Take(MaxNodes))
+            if (_nodes.Count < MaxNodes || _nodes.ContainsKey(node.Id))
+                SampleNode(node.Id, state, usage.Nodes.GetValueOrDefault(node.Id)?.Report);
+        _since = now;
+    }
+
+    private static long StepOf(DateTimeOffset time) =>
+        HistoryTier.Floor(time.ToUnixTimeSeconds(), HistoryTier.Finest.Step);
+
+    private void SampleNode(NodeId node, StateSnapshot state, UsageReport? report)
+    {
+        ref var sums = ref CollectionsMarshal.GetValueRefOrAddDefault(_nodes, node, out _);
+        if (report is null)
+            return;
+        sums.Add(UsageMetric.Tasks, state.UsageOf(node).Tasks);
+        if (!report.LacksRequests)
+            sums.Add(UsageMetric.Requests, report.Requests.Sum(static service => service.PerSecond));
+        if (report.Host is not { } host)
+            return;
+        sums.Add(UsageMetric.Cpu, host.Cpu);
+        sums.Add(UsageMetric.Memory, host.Memory);
+        sums.Add(UsageMetric.NetworkIn, host.NetworkIn);
+        sums.Add(UsageMetric.NetworkOut, host.NetworkOut);
+    }
+
+    private void Select(StateSnapshot state)
+    {
+        var services = state.Services;
+        var isOverLimit = services.Count > ServiceLimit;
+        if (ReferenceEquals(services, _selectedFrom) || (isOverLimit && --_untilSelection > 0))
+            return;
+        (_selectedFrom, _untilSelection) = (services, isOverLimit ? SamplesPerSelection : 0);
+        if (!isOverLimit)
+        {
+            foreach (var service in services.Values)
+                Track(service.Id);
+            return;
+        }
+        var chosen = Preferred(services.Values);
+        foreach (var id in _services.Keys)
+            if (!chosen.Contains(id))
+                _services.Remove(id);
+        foreach (var id in chosen)
+            Track(id);
+    }
+
+    private void Track(ServiceId id) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(_services, id, out _) ??= new ServiceTrack(id);
+
+    /// <summary>Autoscaled services, then the oldest: every leader chooses the same ones.</summary>
+    private HashSet<ServiceId> Preferred(IEnumerable<Service> services)
+    {
+        var best = new PriorityQueue<ServiceId, long>(ServiceLimit);
+        foreach (var service in services)
+        {
+            var rank = (AutoscaleOptions.Policy.IsSet(service.Spec) ? long.MaxValue : 0)
+                - service.Meta.CreatedAt.UtcTicks;
+            if (best.Count < ServiceLimit)
+                best.Enqueue(service.Id, rank);
+            else
+                best.EnqueueDequeue(service.Id, rank);
+        }
+        return [.. best.UnorderedItems.Select(item => item.Element)];
+    }
+}

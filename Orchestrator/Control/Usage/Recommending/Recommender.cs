@@ -1,0 +1,123 @@
+using System.Globalization;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Usage.Recommending;
+
+/// <summary>One resource of a task, in billionths of a core or in bytes; 0 is not set.</summary>
+public readonly record struct ResourceSetting(long Reservation, long Limit);
+
+public sealed record TaskSizing(ResourceSetting Cpu, ResourceSetting Memory)
+{
+    /// <summary>Init containers do not count: they have ended when a task is sampled.</summary>
+    public static TaskSizing Of(TaskTemplate template)
+    {
+        var (reserved, limits) = HasSidecars(template)
+            ? (template.TotalReservations(), template.TotalLimits())
+            : (template.Resources?.Reservations, template.Resources?.Limits);
+        return new(
+            new(reserved?.NanoCpus ?? 0, limits?.NanoCpus ?? 0),
+            new(reserved?.MemoryBytes ?? 0, limits?.MemoryBytes ?? 0));
+    }
+
+    public static bool HasSidecars(TaskTemplate template) =>
+        template.PodContainers().Any(member => member.Kind == PodContainerKind.Sidecar);
+}
+
+/// <param name="Proposed">null if there is too little data</param>
+/// <param name="Notes">sentences that explain deviations from the usual rules</param>
+public sealed record Recommendation(TaskSizing? Proposed, bool IsProvisional, ImmutableArray<string> Notes);
+
+/// <summary>
+/// Proposes a task's reservations and limits. The percentile, the margin and the increase after an OOM kill are the
+/// defaults of Kubernetes' Vertical Pod Autoscaler.
+/// </summary>
+public static class Recommender
+{
+    private const double Margin = 1.15;
+    private const double LimitMargin = 1.5;
+    private const double OomIncrease = 1.2;
+    private const long Mebibyte = 1 << 20;
+    private const long MinOomIncrease = 100 * Mebibyte;
+    private const long MinHeadroom = 32 * Mebibyte;
+    private const long MinMemory = 8 * Mebibyte;
+    private const long CpuUnit = 10_000_000;
+
+    /// <summary>From this share of the time at the limit, the measured CPU use understates the demand.</summary>
+    private const double Throttled = 0.05;
+
+    private const double AtLimit = 0.9;
+
+    private static readonly TimeSpan MinDuration = TimeSpan.FromMinutes(5);
+
+    /// <summary>Less may lack the daily peak. An hour of gaps is allowed for.</summary>
+    private static readonly TimeSpan FullDuration = TimeSpan.FromHours(23);
+
+    /// <param name="maxCpuLimit">in billionths of a core: an engine refuses a limit above its host's cores</param>
+    public static Recommendation For(ServiceSpec spec, ObservedUsage used, long maxCpuLimit)
+    {
+        var notes = new List<string>();
+        if (used.OomKillLimit is { } killedAt)
+            notes.Add(killedAt > 0
+                ? $"A task was killed for lack of memory at a limit of {Amounts.OfBytes((long)killedAt)}, so it needs "
+                    + "more than was measured."
+                : "A task without a memory limit was killed for lack of memory, so it may need more than was "
+                    + "measured.");
+        if (used.Duration < MinDuration)
+            return new(null, IsProvisional: true,
+                ["Too little data: the history must have 5 minutes with running tasks.", .. notes]);
+        var current = TaskSizing.Of(spec.Template);
+        var (cpu, memory) = (Cpu(current.Cpu, used, maxCpuLimit, notes), Memory(used));
+        foreach (var target in AutoscaleOptions.Of(spec)?.Targets.Where(target => target.IsPercent) ?? [])
+        {
+            var isCpu = target.Metric == AutoscaleMetric.Cpu;
+            notes.Add($"The {(isCpu ? "CPU" : "memory")} reservation does not follow the usage, because the "
+                + "autoscaling target is a percentage of it. Use an absolute target to change that.");
+            if (isCpu)
+                cpu = KeepingBase(current.Cpu, cpu);
+            else
+                memory = KeepingBase(current.Memory, memory);
+        }
+        if (used.Duration < FullDuration)
+            notes.Add("Provisional: less than a day of data may lack the daily peak.");
+        return new(new(cpu, memory), used.Duration < FullDuration, [.. notes]);
+    }
+
+    /// <summary>A limit is neither added nor lowered: it would throttle bursts that no sample shows.</summary>
+    private static ResourceSetting Cpu(ResourceSetting current, ObservedUsage used, long maxLimit, List<string> notes)
+    {
+        var reservation = RoundUp(used.Cpu * 1e9 * Margin, CpuUnit);
+        var wanted = reservation;
+        if (used.CpuLimited >= Throttled)
+        {
+            notes.Add(string.Create(CultureInfo.InvariantCulture,
+                $"A task was at its CPU limit {used.CpuLimited * 100:0}% of the time, so its demand is unknown. Check "
+                + $"again after the limit is raised."));
+            reservation = Math.Max(reservation, current.Reservation);
+            // The limit that was reached may have been raised since.
+            wanted = Math.Max(reservation, used.PeakCpu * 1e9 >= AtLimit * current.Limit ? 2 * current.Limit : 0);
+        }
+        if (current.Limit == 0)
+            return new(reservation, 0);
+        var limit = Math.Max(current.Limit, Math.Min(wanted, maxLimit));
+        return new(Math.Min(reservation, limit), limit);
+    }
+
+    private static ResourceSetting Memory(ObservedUsage used)
+    {
+        var killedAt = used.OomKillLimit > 0 ? used.OomKillLimit.Value : used.PeakMemory;
+        var needed = used.OomKillLimit is null ? 0 : Math.Max(killedAt * OomIncrease, killedAt + MinOomIncrease);
+        var peak = Math.Max(used.PeakMemory, needed);
+        return new(
+            Math.Max(MinMemory, RoundUp(Math.Max(used.Memory, needed) * Margin, Mebibyte)),
+            RoundUp(Math.Max(peak * LimitMargin, peak + MinHeadroom), Mebibyte));
+    }
+
+    /// <summary>A percentage refers to the reservation, else to the limit, so a new limit needs a reservation.
+    /// </summary>
+    private static ResourceSetting KeepingBase(ResourceSetting current, ResourceSetting proposed) =>
+        current.Reservation > 0
+            ? new(current.Reservation, proposed.Limit == 0 ? 0 : Math.Max(proposed.Limit, current.Reservation))
+            : proposed.Limit > current.Limit ? new(current.Limit, proposed.Limit) : current;
+
+    private static long RoundUp(double value, long unit) => Math.Max(1, (long)Math.Ceiling(value / unit)) * unit;
+}

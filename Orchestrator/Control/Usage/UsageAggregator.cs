@@ -1,0 +1,89 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Usage;
+
+/// <summary>A report that has passed <see cref="UsageValidation"/>.</summary>
+/// <param name="At">by the leader's wall clock</param>
+/// <param name="Elapsed">the same moment by a monotonic clock</param>
+public sealed record ReceivedUsage(NodeId Node, UsageReport Report, DateTimeOffset At, TimeSpan Elapsed);
+
+/// <summary>Builds snapshots from the reports of one leadership. Pure, and not thread-safe.</summary>
+public sealed class UsageAggregator
+{
+    private const int StalePeriods = 3;
+
+    private readonly Dictionary<NodeId, Entry> _nodes = [];
+    private readonly TypicalUsage _typical = new();
+    private TimeSpan? _typicalAt;
+    private object? _services;
+    private bool _hasAutoscaling;
+
+    public UsageAggregator(StateSnapshot state) => ChoosePeriod(state);
+
+    public TimeSpan Period { get; private set; }
+
+    public void Add(ReceivedUsage received)
+    {
+        var before = _nodes.GetValueOrDefault(received.Node);
+        var trend = received.Report.Host is not { } host ? null
+            : before?.Trend?.After(host, received.Elapsed - before.Elapsed) ?? new UsageTrend(host, UsageRates.Zero);
+        var sample = new NodeSample(received.At, received.Report) { Predicted = trend?.Predicted };
+        _nodes[received.Node] = new Entry(sample, trend, received.Elapsed, Period);
+    }
+
+    /// <param name="elapsed">by the clock of <see cref="ReceivedUsage.Elapsed"/></param>
+    public UsageSnapshot Snapshot(StateSnapshot state, DateTimeOffset now, TimeSpan elapsed)
+    {
+        ChoosePeriod(state);
+        foreach (var (node, entry) in _nodes)
+            if (elapsed - entry.Elapsed > StalePeriods * (entry.Period > Period ? entry.Period : Period)
+                || state.Node(node) is not { IsDown: false })
+                _nodes.Remove(node);
+        if (!(elapsed - _typicalAt < Period))
+        {
+            _typical.Update(_nodes.Values.Select(entry => entry.Sample), state, Period, elapsed);
+            _typicalAt = elapsed;
+        }
+        return new UsageSnapshot
+        {
+            At = now,
+            Period = Period,
+            Nodes = _nodes.ToDictionary(pair => pair.Key, pair => pair.Value.Sample),
+            Typical = _typical.Current,
+            Requests = SumRequests(),
+            HasAllRequests = _nodes.Count > 0 && state.Nodes.Values.All(HasReportedRequests),
+        };
+    }
+
+    private void ChoosePeriod(StateSnapshot state)
+    {
+        if (!ReferenceEquals(_services, state.Services))
+            (_services, _hasAutoscaling) = (state.Services, UsagePeriods.HasAutoscaling(state));
+        Period = UsagePeriods.Next(
+            Period, state.Nodes.Count, state.UsageByNode.Values.Sum(usage => usage.Tasks), _hasAutoscaling);
+    }
+
+    private Dictionary<ServiceId, RequestSample> SumRequests()
+    {
+        var sums = new Dictionary<ServiceId, (double PerSecond, long InFlight)>();
+        foreach (var entry in _nodes.Values)
+            foreach (var row in entry.Sample.Report.Requests)
+            {
+                var sum = sums.GetValueOrDefault(row.ServiceId);
+                sums[row.ServiceId] = (sum.PerSecond + row.PerSecond, sum.InFlight + row.InFlight);
+            }
+        return sums.ToDictionary(pair => pair.Key, pair => new RequestSample
+        {
+            ServiceId = pair.Key, PerSecond = pair.Value.PerSecond,
+            InFlight = (int)Math.Min(pair.Value.InFlight, int.MaxValue),
+        });
+    }
+
+    /// <summary>A node that is down is not awaited: it would prevent scaling down until it is removed.</summary>
+    private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
+        ? !entry.Sample.Report.LacksRequests
+        : node.IsDown || (node.Description.Abilities & (AgentAbilities.Gateway | AgentAbilities.UsageReports)) == 0;
+
+    /// <param name="Period">in force when the report arrived</param>
+    private sealed record Entry(NodeSample Sample, UsageTrend? Trend, TimeSpan Elapsed, TimeSpan Period);
+}

@@ -1,0 +1,35 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Usage;
+
+/// <summary>Chooses the time between two reports of a node, so that the leader's work stays bounded.</summary>
+public static class UsagePeriods
+{
+    private const double ReportsPerSecond = 100;
+    private const double TaskSamplesPerSecond = 5000;
+    private const double WithAutoscaling = 2;
+    private const double WithoutAutoscaling = 5;
+
+    /// <summary>Every change is sent to all nodes, so a period shrinks only with this margin.</summary>
+    private const double Margin = 1.2;
+
+    /// <summary>A round number of workers plus the managers still gets the shorter period.</summary>
+    private const double Slack = 1.02;
+
+    private static readonly double[] Steps = [2, 3, 5, 10, 15, 30, 60, 120];
+
+    public static bool HasAutoscaling(StateSnapshot state) =>
+        state.Services.Values.Any(service => AutoscaleOptions.Policy.IsSet(service.Spec));
+
+    /// <param name="current">zero if there is none yet</param>
+    public static TimeSpan Next(TimeSpan current, int nodes, int tasks, bool hasAutoscaling)
+    {
+        var shortest = hasAutoscaling ? WithAutoscaling : WithoutAutoscaling;
+        var needed = Math.Max(nodes / ReportsPerSecond, tasks / TaskSamplesPerSecond);
+        return TimeSpan.FromSeconds(Math.Clamp(current.TotalSeconds, StepFor(needed), StepFor(needed * Margin)));
+
+        double StepFor(double seconds) =>
+            Steps.FirstOrDefault(step => step >= Math.Max(seconds / Slack, shortest), Steps[^1]);
+    }
+}

@@ -1,0 +1,66 @@
+namespace Orchestrator.Control.Usage;
+
+/// <summary>The latest report of a node.</summary>
+/// <param name="At">when it arrived, by the leader's clock</param>
+public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
+{
+    /// <summary>Built on first use. A copy of this record with another report builds its own.</summary>
+    private TaskIndex? _index;
+
+    /// <summary>The host's smoothed usage, with its trend; null if the host could not be read.</summary>
+    public UsageRates? Predicted { get; init; }
+
+    public TaskSample? Of(TaskId task)
+    {
+        if (_index is not { } index || !ReferenceEquals(index.Report, Report))
+            _index = index = new(Report, Report.Tasks.DistinctBy(one => one.TaskId).ToDictionary(one => one.TaskId));
+        return index.Samples.GetValueOrDefault(task);
+    }
+
+    public bool Equals(NodeSample? other) =>
+        other is not null && At == other.At && Report == other.Report && Predicted == other.Predicted;
+
+    public override int GetHashCode() => HashCode.Combine(At, Report, Predicted);
+
+    private sealed record TaskIndex(UsageReport Report, Dictionary<TaskId, TaskSample> Samples);
+}
+
+/// <summary>The requests that all proxies have sent to a service.</summary>
+/// <param name="IsComplete">false if a node that may have served requests has not reported them</param>
+public readonly record struct ServiceRequests(double PerSecond, int InFlight, bool IsComplete);
+
+/// <summary>
+/// Current usage as the leader knows it. Immutable, not replicated, and without stale samples: an absent value is
+/// unknown, never zero. A new instance appears about once a second at most, so caches may compare by reference.
+/// </summary>
+public sealed record UsageSnapshot
+{
+    /// <summary>Nothing is known, as just after a change of leader.</summary>
+    public static UsageSnapshot Empty { get; } = new();
+
+    public DateTimeOffset At { get; init; }
+
+    /// <summary>The time between two reports of a node.</summary>
+    public TimeSpan Period { get; init; }
+
+    public IReadOnlyDictionary<NodeId, NodeSample> Nodes { get; init; } =
+        ImmutableDictionary<NodeId, NodeSample>.Empty;
+
+    /// <summary>What one task of each service usually uses.</summary>
+    public IReadOnlyDictionary<ServiceId, UsageRates> Typical { get; init; } =
+        ImmutableDictionary<ServiceId, UsageRates>.Empty;
+
+    public IReadOnlyDictionary<ServiceId, RequestSample> Requests { get; init; } =
+        ImmutableDictionary<ServiceId, RequestSample>.Empty;
+
+    /// <summary>Every node that may serve requests has reported them.</summary>
+    public bool HasAllRequests { get; init; }
+
+    /// <returns>null if the task was not in the latest report of its node</returns>
+    public TaskSample? Of(ServiceTask task) =>
+        task.NodeId is { } node && Nodes.TryGetValue(node, out var sample) ? sample.Of(task.Id) : null;
+
+    public ServiceRequests RequestsOf(ServiceId service) => Requests.TryGetValue(service, out var sum)
+        ? new(sum.PerSecond, sum.InFlight, HasAllRequests)
+        : new(0, 0, HasAllRequests);
+}

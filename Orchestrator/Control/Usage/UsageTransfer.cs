@@ -1,0 +1,68 @@
+using MessagePack;
+
+namespace Orchestrator.Control.Usage;
+
+/// <summary>A <see cref="UsageSnapshot"/> as the leader sends it to another manager.</summary>
+[MessagePackObject]
+public sealed record UsageTransfer
+{
+    [Key(0)] public DateTimeOffset At { get; init; }
+
+    [Key(1)] public TimeSpan Period { get; init; }
+
+    [Key(2)] public ImmutableArray<TransferredNode> Nodes { get; init; } = [];
+
+    [Key(3)] public ImmutableArray<TransferredTypical> Typical { get; init; } = [];
+
+    [Key(4)] public ImmutableArray<RequestSample> Requests { get; init; } = [];
+
+    [Key(5)] public bool HasAllRequests { get; init; }
+
+    public static UsageTransfer Of(UsageSnapshot snapshot) => new()
+    {
+        At = snapshot.At,
+        Period = snapshot.Period,
+        Nodes =
+        [
+            .. snapshot.Nodes.Select(pair => new TransferredNode
+            {
+                Node = pair.Key, At = pair.Value.At, Report = pair.Value.Report, Predicted = pair.Value.Predicted,
+            }),
+        ],
+        Typical =
+            [.. snapshot.Typical.Select(pair => new TransferredTypical { Service = pair.Key, Rates = pair.Value })],
+        Requests = [.. snapshot.Requests.Values],
+        HasAllRequests = snapshot.HasAllRequests,
+    };
+
+    public UsageSnapshot ToSnapshot() => new()
+    {
+        At = At,
+        Period = Period,
+        Nodes = Nodes.ToDictionary(
+            row => row.Node, row => new NodeSample(row.At, row.Report) { Predicted = row.Predicted }),
+        Typical = Typical.ToDictionary(row => row.Service, row => row.Rates),
+        Requests = Requests.ToDictionary(row => row.ServiceId),
+        HasAllRequests = HasAllRequests,
+    };
+}
+
+[MessagePackObject]
+public sealed record TransferredNode
+{
+    [Key(0)] public required NodeId Node { get; init; }
+
+    [Key(1)] public DateTimeOffset At { get; init; }
+
+    [Key(2)] public required UsageReport Report { get; init; }
+
+    [Key(3)] public UsageRates? Predicted { get; init; }
+}
+
+[MessagePackObject]
+public sealed record TransferredTypical
+{
+    [Key(0)] public required ServiceId Service { get; init; }
+
+    [Key(1)] public required UsageRates Rates { get; init; }
+}

@@ -1,0 +1,74 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Resolves a volume's name to its current copy for standalone containers. Pure.</summary>
+internal static class CurrentCopies
+{
+    /// <summary>The bound copy, or else those of each node; none for a name that the cluster does not track.</summary>
+    public static Volume[] Of(StateSnapshot state, string name)
+    {
+        var active = RowsOf(state, name).Where(copy => copy.IsActive).ToArray();
+        return Array.Find(active, copy => copy.IsBound) is { } bound ? [bound] : active;
+    }
+
+    /// <summary>What a container on this node mounts for the name.</summary>
+    public static ResolvedVolume On(StateSnapshot state, NodeId node, string name)
+    {
+        var rows = RowsOf(state, name).ToArray();
+        var inventory = state.Node(node)?.Description.Volumes;
+        var unchanged = new ResolvedVolume { Name = name, EngineName = name };
+        if (PendingReports.IsAwaited(state.Node(node)))
+            return unchanged with { Refusal = PendingReports.TextOf(state.Node(node)!) };
+        if (Array.Find(rows, copy => copy.IsActive && copy.NodeId == node) is { } own)
+            return unchanged with { EngineName = own.EngineName, Refusal = RefusalFor(state, own) };
+        // A volume that a user created on this node is not a copy, although it has the same name.
+        var hasOldCopy = rows.Any(copy => copy.NodeId == node && copy.EngineName == name);
+        if (rows.Length == 0 || (!hasOldCopy && inventory?.Find(name) is { Id.Length: 0, Identity: null }))
+            return unchanged;
+        var current = Of(state, name);
+        if (!hasOldCopy && current is [{ IsPerNode: true }, ..])
+            return unchanged;
+        return unchanged with
+        {
+            Refusal = current is [var first, ..]
+                ? $"the current copy of volume {name} is on node {first.Hostname}"
+                : $"volume {name} has no current copy: start its service, or return to a stale copy with "
+                    + $"swarmnet volume reset --node {rows[0].Hostname} {EngineNames.Arguments(name)}",
+        };
+    }
+
+    /// <summary>For an operation that leaves a stale copy on the node.</summary>
+    /// <returns>null if the node resolves names on its own socket</returns>
+    public static string? OlderNodeWarning(Node? node, string name) =>
+        node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.DataSafety)
+            ? $"node {host.Hostname} runs an older version of swarmnet, so docker run -v {name} there will not mount "
+                + "the current copy: upgrade the node"
+            : null;
+
+    private static string RefusalFor(StateSnapshot state, Volume copy)
+    {
+        if (copy.Hold is { StopsTasks: true })
+            return $"{VolumeHolds.TextOf(copy)}: try again when that has finished";
+        var inventory = state.Node(copy.NodeId)?.Description.Volumes;
+        var (reference, found) = (VolumeReference.To(copy), inventory?.Find(copy.EngineName));
+        if (reference.IsSuperseded(found))
+            return $"volume {copy.Name} has a newer copy: {reference.SupersededAdvice(copy.Hostname)}";
+        // The engine would create it again, empty.
+        return IsDeleted(state, copy)
+            ? $"volume {copy.Name} is missing: {VolumeAdvice.Lost(EngineNames.Arguments(copy.Name))}"
+            : "";
+    }
+
+    /// <summary>Without the copies that were deleted through Docker and that no service needs.</summary>
+    private static IEnumerable<Volume> RowsOf(StateSnapshot state, string name) =>
+        state.Volumes.StartingWith($"{name}/").Select(row => row.Value)
+            .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
+
+    /// <summary>A new copy is labelled only once an inventory has listed it.</summary>
+    private static bool IsDeleted(StateSnapshot state, Volume copy) =>
+        copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
+        && state.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName) is null;
+}

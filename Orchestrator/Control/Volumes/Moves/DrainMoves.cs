@@ -1,0 +1,81 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Volumes.Moves;
+
+/// <summary>Starts the moves of a drain, one at a time for each node. Pure.</summary>
+internal static class DrainMoves
+{
+    /// <summary>For one volume in one drain.</summary>
+    private const int MaxTargets = 5;
+
+    private static readonly TimeSpan SourceWaitLimit = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan TargetWaitLimit = TimeSpan.FromMinutes(2);
+
+    /// <summary>The node's volumes that have neither moved nor failed to move in this drain.</summary>
+    public static IEnumerable<Volume> Remaining(StateSnapshot state, Node node)
+    {
+        if (Draining.MoveRequestOf(node) is null)
+            return [];
+        var failed = FailuresOf(state, node).Where(move => !move.IsTargetFault).SelectMany(move => move.Volumes)
+            .ToHashSet();
+        return state.VolumesOn(node.Id).Where(copy => copy.IsActive && (copy.IsBound || !copy.Slots.IsEmpty)
+            && !failed.Contains(copy.Name) && !IsCache(state, copy));
+    }
+
+    /// <summary>Its row keeps the current drain from trying the volumes again.</summary>
+    public static bool IsFailureOfDrain(StateSnapshot state, VolumeMove move) =>
+        move.Phase > VolumeMovePhase.Completed && IsOfCurrentDrain(state, move);
+
+    public static bool IsOfCurrentDrain(StateSnapshot state, VolumeMove move) =>
+        state.Node(move.Source) is { } node && Draining.MoveRequestOf(node) == move.Drain;
+
+    /// <returns>the start of a move, or the record of why volumes cannot move; empty if nothing is to be done</returns>
+    public static ImmutableArray<Change> Next(StateSnapshot state, Node node, string id, DateTimeOffset now)
+    {
+        if (MayRecover(node, SourceWaitLimit, now)
+            || MoveRecords.AllIn(state).Any(move => !move.IsOver && move.Source == node.Id))
+            return [];
+        var group = Remaining(state, node).Where(copy => copy.Hold is null)
+            .Select(copy => new MoveGroup(state, [copy], now))
+            .FirstOrDefault(one => one.Copies.All(copy => copy.Hold is null));
+        if (group is null)
+            return [];
+        var move = MoveRecords.RowOf(group, id, now) with { Drain = Draining.MoveRequestOf(node)! };
+        var tried = FailuresOf(state, node).Where(failure => failure.Volumes.Intersect(move.Volumes).Any())
+            .Select(failure => failure.Target).ToHashSet();
+        var reason = group.Obstacle() ?? (tried.Count >= MaxTargets ? $"gave up after {MaxTargets} nodes" : null);
+        if (reason is not null)
+            return Failure(move, reason);
+        foreach (var target in TargetsOf(state).Where(one => !tried.Contains(one.Id)))
+            if (group.RefusalBy(target) is { } refusal)
+                reason ??= $"no node can take it; for example, {refusal}";
+            else
+                return MoveRecords.Begin(state, group, target, move);
+        return state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
+            && !tried.Contains(other.Id) && MayRecover(other, TargetWaitLimit, now))
+            ? []
+            : Failure(move, reason ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
+    }
+
+    private static IEnumerable<VolumeMove> FailuresOf(StateSnapshot state, Node node) =>
+        MoveRecords.AllIn(state).Where(move => move.Source == node.Id && IsFailureOfDrain(state, move));
+
+    private static ImmutableArray<Change> Failure(VolumeMove move, string reason) =>
+        [Change.Create(move with { Phase = VolumeMovePhase.Failed, Message = reason })];
+
+    /// <summary>The time may come from a previous leader whose clock was ahead.</summary>
+    private static bool MayRecover(Node node, TimeSpan limit, DateTimeOffset now) =>
+        !node.IsReady && (now - node.Status.Since).Duration() < limit;
+
+    /// <summary>Nodes with enough disk space and the fewest volumes come first.</summary>
+    private static IEnumerable<Node> TargetsOf(StateSnapshot state) => state.Nodes.Values
+        .Where(node => node.TakesTasks && MemoryPressure.Of(node) is null)
+        .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))
+        .ThenBy(node => state.VolumesOn(node.Id).Count(copy => !copy.Slots.IsEmpty || copy.IsIncomplete))
+        .ThenBy(node => state.UsageOf(node.Id).Tasks);
+
+    private static bool IsCache(StateSnapshot state, Volume copy) => !copy.Slots.IsEmpty && copy.Slots.All(slot =>
+        state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]) is { } service
+        && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Always);
+}

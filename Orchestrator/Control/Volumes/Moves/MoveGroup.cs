@@ -1,0 +1,171 @@
+using System.Globalization;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Volumes.Moves;
+
+/// <summary>
+/// The copies on one node that must move together, because tasks mount several of them, and the slots that follow
+/// them. Pure.
+/// </summary>
+internal sealed class MoveGroup
+{
+    private const int MaxVolumes = 100;
+
+    private readonly StateSnapshot _state;
+    private readonly VolumeUsers _view;
+    private readonly DateTimeOffset _now;
+    private readonly List<Volume> _copies;
+
+    /// <summary>For each slot, a task like the one that will start on the target.</summary>
+    private readonly Dictionary<(ServiceId, int), ServiceTask> _successors = [];
+
+    private ServiceTask? _globalUser;
+
+    public MoveGroup(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
+    {
+        (_state, _view, _now, _copies) = (state.Unscoped, new(state), now, [.. copies]);
+        var draft = new VolumeDraft(_state, now);
+        for (var at = 0; at < _copies.Count; at++)
+        {
+            _copies.AddRange(PartnersInRemovedServices(_copies[at]));
+            foreach (var task in UsersOf(_copies[at]))
+            {
+                if (_state.Service(task.ServiceId) is not { } service)
+                    continue;
+                if (service.Spec.Mode.IsPerNode)
+                {
+                    _globalUser = task;
+                    continue;
+                }
+                var successor = SuccessorIn(service, task.Slot);
+                _successors.TryAdd((service.Id, task.Slot), successor);
+                foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, successor)))
+                    if (draft.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
+                        && !_copies.Exists(copy => copy.Name == other.Name))
+                        _copies.Add(other);
+            }
+        }
+    }
+
+    public IReadOnlyList<Volume> Copies => _copies;
+
+    public IEnumerable<Service> Services => _successors.Values.DistinctBy(task => task.ServiceId)
+        .Select(task => _state.Service(task.ServiceId)!);
+
+    public static string? ObstacleOn(Node? node, string hostname) => node switch
+    {
+        null => $"node {hostname} was removed from the cluster",
+        { IsReady: false } => $"node {hostname} is {node.Status.State.Word()}",
+        _ when !node.Description.Abilities.HasFlag(AgentAbilities.VolumeTransfers | AgentAbilities.Volumes) =>
+            $"node {hostname} cannot move volumes: upgrade its swarmnet",
+        _ => null,
+    };
+
+    /// <returns>why the copies cannot leave their node; null if they can</returns>
+    public string? Obstacle()
+    {
+        if (_copies.Count > MaxVolumes)
+            return $"more than {MaxVolumes} volumes would have to move together";
+        if (_globalUser is not null)
+            return $"the global service {_state.SpecOf(_globalUser).Name} uses it, and its tasks cannot change nodes";
+        foreach (var copy in _copies)
+        {
+            if (_view.IsMissing(copy) || !copy.IsCreated)
+                return $"volume {copy.PlainName} does not exist on node {copy.Hostname}";
+            if (_state.Standalones.Values.FirstOrDefault(
+                one => one.NodeId == copy.NodeId && one.Volumes.Contains(copy.EngineName)) is { } container)
+                return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
+                    + $"{copy.PlainName}, and cannot follow it: remove that container first";
+        }
+        var source = _state.Node(_copies[0].NodeId);
+        var obstacle = ObstacleOn(source, _copies[0].Hostname);
+        return source is { IsDown: false }
+            ? obstacle
+            : $"{obstacle}: {VolumeAdvice.Lost(EngineNames.Arguments(_copies[0].Name))}";
+    }
+
+    /// <summary>Runs the scheduler's filters on the state as it would be after the move.</summary>
+    /// <returns>null if the node takes the copies and all their tasks</returns>
+    public string? RefusalBy(Node target)
+    {
+        var name = target.Description.Hostname;
+        if (ObstacleOn(target, name) is { } obstacle)
+            return obstacle;
+        if (!target.TakesTasks)
+            return $"node {name} accepts no tasks: see swarmnet explain node {name}";
+        var draft = new VolumeDraft(_state, _now);
+        foreach (var copy in _copies)
+        {
+            if (draft.ActiveOn(copy.Name, target.Id) is not null)
+                return $"node {name} has a copy of volume {copy.PlainName} of its own: see swarmnet volume ls"
+                    + Namespaces.Flag(copy.Namespace);
+            var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
+            VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, hold), [copy]);
+        }
+        var state = After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]);
+        foreach (var task in _successors.Values.OrderBy(task => Dependencies.Of(_state.SpecOf(task)).Length))
+        {
+            var revision = state.Revision(task.ServiceId, task.Revision)!;
+            if (IsScaledAway(task))
+            {
+                if (!PlacementFit.Allows(target, revision.Spec))
+                    return $"node {name} does not meet the placement constraints of service {revision.Spec.Name}";
+                continue;
+            }
+            if (new Explainer(state, _now).VerdictOf(revision, target, task) is RefusingNode refusal)
+                return $"node {name} cannot take task {state.NameOf(task)} ({refusal.Detail}): {refusal.Remedy}";
+            if (!revision.Spec.Mode.IsJob)
+                state = After(state, [Change.Create(task with { NodeId = target.Id })]);
+        }
+        return null;
+    }
+
+    private static StateSnapshot After(StateSnapshot state, ImmutableArray<Change> changes) =>
+        StateStore.After(state, new Transaction { Changes = changes }, out var refusal)
+        ?? throw new InvariantException($"a trial move is valid, but was refused: {refusal}");
+
+    /// <summary>The slot keeps its data, but needs no resources or ports.</summary>
+    private bool IsScaledAway(ServiceTask successor) => !_state.SpecOf(successor).Mode.IsJob
+        && !_state.TasksOf(successor.ServiceId).Values.Any(
+            task => task.Slot == successor.Slot && task.Desired <= TaskState.Complete);
+
+    /// <summary>A removed service may be deployed again, and each slot then needs its volumes on one node.</summary>
+    private Volume[] PartnersInRemovedServices(Volume copy)
+    {
+        var slots = copy.Slots.RemoveAll(slot => ServiceOf(copy, slot) is not null);
+        if (slots.IsEmpty)
+            return [];
+        return
+        [
+            .. _state.VolumesOn(copy.NodeId).Where(other => other.IsActive && other.Namespace == copy.Namespace
+                && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)),
+        ];
+    }
+
+    private Service? ServiceOf(Volume copy, string slot) =>
+        _state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]);
+
+    private IEnumerable<ServiceTask> RunningTasks() =>
+        _copies.SelectMany(copy => VolumeHolds.UsersOf(_state, copy)).DistinctBy(task => task.Id);
+
+    /// <summary>Includes the slots of services that were scaled down, which keep their data.</summary>
+    private IEnumerable<ServiceTask> UsersOf(Volume copy) => _view.UsersOf(copy)
+        .Concat(VolumeHolds.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
+        .Concat(
+            from slot in copy.Slots
+            let dot = slot.LastIndexOf('.')
+            let service = ServiceOf(copy, slot)
+            where service is { Spec.Mode.IsPerNode: false }
+            let task = SuccessorIn(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
+            where VolumeMounts.Of(_state, task).Any(mount => mount.Name == copy.Name)
+            select task);
+
+    private static ServiceTask SuccessorIn(Service service, int slot) => new()
+    {
+        Id = new TaskId($"trial-{service.Id}-{slot}"), ServiceId = service.Id, Revision = service.TemplateRevision,
+        Slot = slot, Status = new TaskStatus { State = TaskState.Assigned },
+    };
+}

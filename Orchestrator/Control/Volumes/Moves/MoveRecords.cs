@@ -1,0 +1,43 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes.Moves;
+
+/// <summary>Finds and creates the stored records of moves. Pure.</summary>
+internal static class MoveRecords
+{
+    public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
+
+    /// <summary>The volume's move that is under way, or else its latest one.</summary>
+    public static VolumeMove? LatestOf(StateSnapshot state, string name) =>
+        AllIn(state).Where(move => move.Volumes.Contains(name)).MaxBy(move => (!move.IsOver, move.Meta.CreatedAt));
+
+    public static VolumeMove RowOf(MoveGroup group, string id, DateTimeOffset now) => new()
+    {
+        Id = id,
+        Meta = ObjectMeta.New(now),
+        Volumes = [.. group.Copies.Select(copy => copy.Name)],
+        Source = group.Copies[0].NodeId,
+        SourceName = group.Copies[0].Hostname,
+        PhaseSince = now,
+    };
+
+    public static ImmutableArray<Change> Begin(StateSnapshot state, MoveGroup group, Node target, VolumeMove move)
+    {
+        move = move with { Target = target.Id, TargetName = target.Description.Hostname };
+        var draft = new VolumeDraft(state, move.Meta.CreatedAt);
+        VolumeHolds.Mark(draft, group.Copies, HoldOf(move));
+        foreach (var name in move.Volumes)
+            VolumeSwitch.Begin(draft, name, target, HoldOf(move));
+        return [Change.Create(move), .. draft.Changes];
+    }
+
+    public static VolumeHold HoldOf(VolumeMove move) =>
+        new() { Table = Table.VolumeMoves, Operation = move.Id, Reason = $"being moved to node {move.TargetName}" };
+
+    /// <summary>The copies that the move holds on one of its nodes, in the order of its volumes.</summary>
+    public static Volume[] CopiesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>
+    [
+        .. move.Volumes.SelectMany(name => state.Volumes.StartingWith($"{name}/{node?.Value}/"))
+            .Select(row => row.Value).Where(copy => copy.Hold?.Operation == move.Id),
+    ];
+}

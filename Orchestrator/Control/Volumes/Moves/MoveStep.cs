@@ -1,0 +1,243 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes.Moves;
+
+internal sealed record MoveDecision(ImmutableArray<Change> Changes, TransferCommand Command = TransferCommand.None)
+{
+    public static MoveDecision Nothing { get; } = new([]);
+}
+
+/// <summary>The state machine of a move: decides its next step. Pure; one instance a decision.</summary>
+/// <param name="transfer">null if this leader has no streams for the move</param>
+internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
+{
+    private const int MaxAttempts = 10;
+    private const int MaxStops = 3;
+    private const int MaxLivePasses = 10;
+
+    /// <summary>A further pass is not worth its walk once the changes are this small.</summary>
+    private const long SmallChangeBytes = 8 << 20;
+
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan WaitingPassInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReconnectLimit = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LiveStallLimit = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan FinalStallLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Retention = TimeSpan.FromDays(1);
+
+    /// <summary>Beyond the grace period. Nodes may take a minute to stop sending connections to a task.</summary>
+    private static readonly TimeSpan StopLimit = TimeSpan.FromMinutes(2);
+
+    private readonly VolumeDraft _draft = new(state, now);
+
+    private Volume[] Sources => field ??= MoveRecords.CopiesOn(state, move, move.Source);
+
+    private Volume[] Targets => field ??= MoveRecords.CopiesOn(state, move, move.Target);
+
+    private Node[] Nodes => [state.Node(move.Source)!, state.Node(move.Target!.Value)!];
+
+    private TimeSpan InPhase => now - move.PhaseSince;
+
+    /// <summary>The previous leader's clock may have been ahead.</summary>
+    private TimeSpan SinceUpdate => (now - move.Meta.UpdatedAt).Duration();
+
+    public MoveDecision Decide()
+    {
+        if (!move.IsBeforeSwitch)
+            return transfer is not null ? new([], TransferCommand.Close) : move.IsOver ? Expire() : AwaitStart();
+        if (move.IsCancelRequested || (move.Drain.Length > 0 && state.Node(move.Source) is { } source
+            && Draining.MoveRequestOf(source) is null))
+            return End(VolumeMovePhase.Cancelled, "");
+        if (LostCopy() is { } lost)
+            return Fail(lost);
+        if (transfer is { Error: { } error })
+            return transfer.IsFatal ? Fail(error) : Interrupt(error);
+        if (Array.Find(Nodes, node => node.IsDown) is { } down)
+            return Interrupt($"node {down.Description.Hostname} is down");
+        if (Sources.Any(copy => copy.Hold!.IsBroken))
+            return Interrupt(Suspensions.ResumedError);
+        if (transfer is null)
+            return move.Phase != VolumeMovePhase.Preparing ? Interrupt("the leader changed")
+                : move.Message.Length > 0 && SinceUpdate < RetryDelay ? MoveDecision.Nothing
+                : new([], TransferCommand.Open);
+        if (transfer.IsBusy)
+            return now - transfer.ActiveAt > (transfer.IsFinal ? FinalStallLimit : LiveStallLimit)
+                ? Interrupt("the transfer has stalled")
+                : ReportProgress(transfer);
+        // This write proves that the attempt is still the current one, after its receiver has replaced all others.
+        if (!transfer.IsStarted)
+            return new([Update(In(VolumeMovePhase.Copying) with
+            {
+                Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = transfer.TotalBytes,
+            })], TransferCommand.Start);
+        return move.Phase switch
+        {
+            VolumeMovePhase.Copying when IsWorthAnotherPass(transfer) => new([], TransferCommand.Pass),
+            VolumeMovePhase.Stopping => AwaitStop(),
+            VolumeMovePhase.Finishing => transfer.IsFinal ? Switch() : new([], TransferCommand.FinalPass),
+            _ => Stop(transfer),
+        };
+    }
+
+    private static bool IsWorthAnotherPass(TransferStatus last) => last.Passes < 2
+        || (last.Passes < MaxLivePasses && last.Bytes > SmallChangeBytes && last.Bytes < last.PreviousBytes * 0.75);
+
+    private string? LostCopy() => state.Node(move.Source) is null ? MoveGroup.ObstacleOn(null, move.SourceName)
+        : state.Node(move.Target!.Value) is null ? MoveGroup.ObstacleOn(null, move.TargetName)
+        : Sources.Count(copy => copy.IsActive) < move.Volumes.Length || Targets.Length < move.Volumes.Length
+            ? "a failover, a rejoined node or a recovery of the cluster has changed the volume"
+        : null;
+
+    private MoveDecision ReportProgress(TransferStatus busy) => busy.IsStarted && SinceUpdate >= ProgressInterval
+        && (busy.Passes, busy.Bytes) != (move.Pass, move.Bytes)
+            ? new([Update(move with { Pass = busy.Passes, Bytes = busy.Bytes })])
+            : MoveDecision.Nothing;
+
+    private MoveDecision Stop(TransferStatus idle)
+    {
+        if (ReasonToWait() is { } reason)
+            return Wait(idle, reason);
+        if (Obstacle() is { } obstacle)
+            return Fail(obstacle);
+        var stop = VolumeHolds.Stop(state, _draft, Sources, MoveRecords.HoldOf(move), StopPurpose.VolumeCopy, now);
+        if (stop.Waiting is { } limit)
+            return Wait(idle, limit);
+        var stopping = In(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
+        return new([Update(stopping), .. _draft.Changes, .. stop.Changes]);
+    }
+
+    private MoveDecision Wait(TransferStatus idle, string reason)
+    {
+        if (move.Phase != VolumeMovePhase.Waiting)
+            return new([Update(In(VolumeMovePhase.Waiting, reason))]);
+        if (InPhase > WaitLimit)
+            return Fail($"it waited {WaitLimit.TotalMinutes:0} minutes because {reason}");
+        if (move.Message != reason)
+            return new([Update(move with { Message = reason })]);
+        return now - idle.ActiveAt >= WaitingPassInterval ? new([], TransferCommand.Pass) : MoveDecision.Nothing;
+    }
+
+    private string? ReasonToWait()
+    {
+        if (VolumeHolds.JobUsing(state, Sources) is { } job)
+            return $"task {state.NameOf(job)} of a job is using the volume";
+        if (UnreadyNode() is { } node)
+            return $"node {node.Description.Hostname} is not responding";
+        return null;
+    }
+
+    private Node? UnreadyNode() => Array.Find(Nodes, node => !node.IsReady);
+
+    /// <summary>Services and nodes may have changed since the move began.</summary>
+    private string? Obstacle()
+    {
+        var group = new MoveGroup(state, Sources, now);
+        return group.Copies.Skip(Sources.Length).FirstOrDefault() is { } added
+            ? $"a task now also mounts volume {added.PlainName}: start the move again"
+            : group.Obstacle() ?? group.RefusalBy(state.Node(move.Target!.Value)!);
+    }
+
+    private IEnumerable<ServiceTask> Users() => Sources.SelectMany(copy => VolumeHolds.UsersOf(state, copy));
+
+    private MoveDecision AwaitStop()
+    {
+        if (Sources.All(copy => VolumeHolds.AreUsersStopped(state, copy)))
+            return new([Update(In(VolumeMovePhase.Finishing))], TransferCommand.FinalPass);
+        return AwaitUsers(Users().Where(task => !Suspensions.IsStopped(task)));
+    }
+
+    private MoveDecision AwaitUsers(IEnumerable<ServiceTask> users)
+    {
+        var late = users.FirstOrDefault(task =>
+            InPhase > StopLimit + (state.StopGraceOf(task.ServiceId) ?? Defaults.StopGracePeriod));
+        return late is null ? MoveDecision.Nothing : Fail($"task {state.NameOf(late)} did not stop in time");
+    }
+
+    private MoveDecision Switch()
+    {
+        // An unresponsive node soon becomes ready or down.
+        if (UnreadyNode() is not null)
+            return MoveDecision.Nothing;
+        if (Obstacle() is { } obstacle)
+            return Fail(obstacle);
+        // The node could resume a suspended task on the old copy. The time limit for its end starts here.
+        if (Suspensions.EndUsers(state, Sources, now) is { IsEmpty: false } evictions)
+            return new([Update(In(VolumeMovePhase.Finishing)), .. evictions]);
+        if (Users().Any())
+            return AwaitUsers(Users());
+        foreach (var (source, target) in Sources.Zip(Targets))
+            VolumeSwitch.Complete(_draft, target, [source]);
+        return new([Update(In(VolumeMovePhase.Starting)), .. _draft.Changes]);
+    }
+
+    private MoveDecision AwaitStart()
+    {
+        var copies = move.Volumes.Select(name => _draft.ActiveOn(name, move.Target!.Value)).OfType<Volume>().ToArray();
+        var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values).FirstOrDefault(task =>
+            task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task)
+            && VolumeMounts.Of(state, task).Any(mount => copies.Any(copy => copy.Name == mount.Name
+                && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))))));
+        return late is null ? new([Update(In(VolumeMovePhase.Completed))])
+            : InPhase < StartLimit ? MoveDecision.Nothing
+            : new([Update(In(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
+    }
+
+    /// <summary>The tasks run on the source again, and the next attempt keeps the data that has arrived.</summary>
+    private MoveDecision Interrupt(string reason)
+    {
+        var isPreparing = move.Phase == VolumeMovePhase.Preparing;
+        if (move.Attempts >= MaxAttempts || move.Stops >= MaxStops || (isPreparing && InPhase > ReconnectLimit))
+            return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
+        if (isPreparing && transfer is null && move.Message == reason)
+            return MoveDecision.Nothing;
+        if (Sources.Any(copy => copy.Hold!.StopsTasks))
+            VolumeHolds.Mark(_draft, Sources, MoveRecords.HoldOf(move));
+        var next = isPreparing ? move with { Message = reason } : In(VolumeMovePhase.Preparing, reason);
+        return new([Update(next), .. _draft.Changes], TransferCommand.Close);
+    }
+
+    private MoveDecision Fail(string reason) => End(VolumeMovePhase.Failed, reason);
+
+    private MoveDecision End(VolumeMovePhase phase, string message)
+    {
+        var isSourceIntact = IsSourceIntact();
+        // Nothing is written to the target before the first attempt.
+        var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
+        foreach (var copy in Sources.Concat(Targets))
+            if (keepsTargets)
+                VolumeHolds.Keep(_draft, copy);
+            else
+                VolumeHolds.Release(_draft, copy);
+        if (keepsTargets)
+            message += $"{(message.Length > 0 ? "; " : "")}the incomplete copy on node {move.TargetName} was kept";
+        var ended = In(phase, message) with
+        {
+            IsTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact
+                && (transfer?.FailedNode == move.Target || state.Node(move.Target!.Value) is not { TakesTasks: true }),
+        };
+        return new([Update(ended), .. _draft.Changes], TransferCommand.Close);
+    }
+
+    private bool IsSourceIntact()
+    {
+        var view = new VolumeUsers(state);
+        return transfer?.FailedNode != move.Source
+            && state.Node(move.Source) is { IsReady: true, Description.RuntimeError.Length: 0 }
+            && Sources.Count(copy => copy.IsActive && !view.IsMissing(copy)) == move.Volumes.Length;
+    }
+
+    /// <summary>The row leaves its drain when that ends, because a later drain may have the same request.</summary>
+    private MoveDecision Expire() =>
+        move.Drain.Length > 0 && !DrainMoves.IsOfCurrentDrain(state, move) ? new([Update(move with { Drain = "" })])
+        : InPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move) ? new([Change.Delete(move)])
+        : MoveDecision.Nothing;
+
+    private VolumeMove In(VolumeMovePhase phase, string message = "") =>
+        move with { Phase = phase, PhaseSince = now, Message = message };
+
+    private Change Update(VolumeMove next) => Change.Update(next with { Meta = next.Meta.Touched(now) });
+}

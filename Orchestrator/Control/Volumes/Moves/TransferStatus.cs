@@ -1,0 +1,55 @@
+namespace Orchestrator.Control.Volumes.Moves;
+
+/// <summary>The state of one attempt's streams. It is not stored, and so ends with the leadership.</summary>
+internal sealed record TransferStatus
+{
+    /// <summary>A step is running: the opening, the start or a pass.</summary>
+    public bool IsBusy { get; init; } = true;
+
+    /// <summary>The receiver was allowed to write.</summary>
+    public bool IsStarted { get; init; }
+
+    /// <summary>Passes that were begun.</summary>
+    public int Passes { get; init; }
+
+    /// <summary>The latest pass is the final one.</summary>
+    public bool IsFinal { get; init; }
+
+    public long TotalBytes { get; init; }
+
+    /// <summary>Read in the latest pass.</summary>
+    public long Bytes { get; init; }
+
+    /// <summary>Read in the pass before it.</summary>
+    public long PreviousBytes { get; init; }
+
+    /// <summary>When the latest frame arrived, or the step began.</summary>
+    public DateTimeOffset ActiveAt { get; init; }
+
+    /// <summary>Set when the attempt has ended.</summary>
+    public string? Error { get; init; }
+
+    /// <summary>The node that reported the error, or whose connection was lost.</summary>
+    public NodeId? FailedNode { get; init; }
+
+    /// <summary>Another attempt would fail too.</summary>
+    public bool IsFatal { get; init; }
+
+    public TransferStatus Beginning(TransferCommand command, DateTimeOffset now) => this with
+    {
+        IsBusy = true, IsStarted = true, Passes = Passes + (command == TransferCommand.Start ? 0 : 1),
+        IsFinal = command == TransferCommand.FinalPass, Bytes = 0, PreviousBytes = Bytes, ActiveAt = now,
+    };
+}
+
+internal enum TransferCommand
+{
+    None,
+    Open,
+    Start,
+    Pass,
+    FinalPass,
+
+    /// <summary>Executed before the step's changes are proposed; all others after they were accepted.</summary>
+    Close,
+}

@@ -1,0 +1,74 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Maintains the <see cref="PlacementRecord"/> rows, and bounds their size and number. Pure.</summary>
+internal static class PlacementRecords
+{
+    /// <summary>Higher slots rely on the task history.</summary>
+    public const int MaxSlots = 100;
+
+    /// <summary>The table may have this many more rows than there are services.</summary>
+    public const int MaxRemoved = 1000;
+
+    /// <summary>A row's age decides when it is deleted, so a task that stops refreshes a row older than this.</summary>
+    private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
+
+    /// <param name="tasks">with their new statuses</param>
+    public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
+    {
+        SortedDictionary<string, PlacementRecord>? rows = null;
+        foreach (var task in tasks)
+        {
+            if (!state.Placements.IsEmpty && PathHomes.StoredFor(state, state.SpecOf(task)) is not null)
+                PathHomes.Follow(state, task, rows ??= new(StringComparer.Ordinal));
+            if (task.OnlyNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
+                continue;
+            var spec = state.SpecOf(task);
+            if (!spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData))
+                continue;
+            rows ??= new(StringComparer.Ordinal);
+            var name = PathHomes.KeyOf(spec);
+            rows[name] = With(task, rows.GetValueOrDefault(name) ?? RowOf(state, spec, now));
+        }
+        return rows is null ? [] : Changes(state, rows.Values, now);
+    }
+
+    /// <summary>The stored record, or a new one.</summary>
+    public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
+        state.Placements.GetValueOrDefault(PathHomes.KeyOf(spec))
+        ?? new PlacementRecord { ServiceName = PathHomes.KeyOf(spec), Meta = ObjectMeta.New(now) };
+
+    /// <summary>A replaced task that reports late does not take the slot back.</summary>
+    private static PlacementRecord With(ServiceTask task, PlacementRecord row)
+    {
+        if (row.NodeOf(task.Slot) is not null
+            && task is not { Desired: <= TaskState.Complete, Status.State: TaskState.Running or TaskState.Complete })
+            return row;
+        var nodes = row.Nodes.AddRange(Enumerable.Repeat("", Math.Max(0, task.Slot - row.Nodes.Length)));
+        return row with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
+    }
+
+    /// <summary>Writes the rows that differ, and deletes the oldest rows of removed services to make room.</summary>
+    public static IEnumerable<Change> Changes(
+        StateSnapshot state, IReadOnlyCollection<PlacementRecord> rows, DateTimeOffset now)
+    {
+        state = state.Unscoped;
+        var excess = state.Placements.Count - state.Services.Count - MaxRemoved;
+        foreach (var row in rows)
+            if (state.Placements.GetValueOrDefault(row.Key) is not { } stored)
+            {
+                excess++;
+                yield return Change.Create(row);
+            }
+            else if (!stored.Nodes.SequenceEqual(row.Nodes) || now - stored.Meta.UpdatedAt > RefreshAfter
+                || !(stored.Home?.IsSameAs(row.Home) ?? row.Home is null))
+                yield return Change.Update(row with { Meta = row.Meta.Touched(now) });
+        if (excess <= 0)
+            yield break;
+        foreach (var row in state.Placements.Values.ExceptBy(rows.Select(row => row.Key), row => row.Key)
+            .Where(row => state.ServiceNamed(row.ServiceName) is null)
+            .OrderBy(row => row.Meta.UpdatedAt).Take(excess))
+            yield return Change.Delete(row);
+    }
+}

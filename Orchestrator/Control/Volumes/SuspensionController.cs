@@ -1,0 +1,74 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// Renews each <see cref="Suspension"/> while a hold needs it, and ends it afterwards. The keys are node ids.
+/// </summary>
+public sealed class SuspensionController : IController
+{
+    private static readonly TimeSpan RenewalInterval = Suspensions.Lease / 6;
+
+    public string Name => "suspensions";
+
+    public TableSet Watches { get; } = new(Table.Tasks, Table.Volumes);
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    {
+        var state = change.Snapshot;
+        if (change.Keys is not { } keys)
+            return state.Nodes.Keys;
+        return state.Volumes.IsEmpty && before.Volumes.IsEmpty ? [] : keys.Select(NodeOf).OfType<string>();
+
+        string? NodeOf(ChangedKey key) => key.Table switch
+        {
+            Table.Tasks when state.Tasks.GetValueOrDefault(key.Key) is { Suspension: not null } task =>
+                task.NodeId?.Value,
+            Table.Volumes when before.Volumes.GetValueOrDefault(key.Key) is { Hold.StopsTasks: true } copy =>
+                copy.NodeId.Value,
+            _ => null,
+        };
+    }
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var suspended = context.State.TasksOn(new NodeId(key)).Values
+            .Where(task => task.Suspension is not null && Suspensions.IsStaying(task)).ToArray();
+        ImmutableArray<Change> changes =
+        [
+            .. suspended.Select(task => Advance(context.State, task, context.Now)).OfType<ServiceTask>()
+                .Select(Change.Update),
+        ];
+        return new ControllerDecision(
+            changes.IsEmpty ? [] : [new Transaction { Changes = changes }],
+            suspended.Length > 0 ? context.Now + RenewalInterval : null);
+    }
+
+    /// <returns>null if the task stays as it is</returns>
+    private static ServiceTask? Advance(StateSnapshot state, ServiceTask task, DateTimeOffset now)
+    {
+        var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
+        var copies = Suspensions.CopiesOf(state, task);
+        // The container mounts a copy that was replaced, or the agent was downgraded.
+        if (copies.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
+            return task.Evicted(new Eviction { Reason = suspension.Reason, At = now });
+        var holds = copies.Select(copy => copy.Hold).OfType<VolumeHold>().Where(hold => hold.StopsTasks).ToArray();
+        if (holds.Length > 0)
+            return Renewed(task, holds.Min(hold => hold.MaxDowntime), now);
+        // Until the node responds, the status says that the task is ready, although it may be stopping.
+        if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
+            return null;
+        return task with { Meta = task.Meta.Touched(now), Suspension = null };
+    }
+
+    private static ServiceTask? Renewed(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
+    {
+        var suspension = task.Suspension!;
+        var limit = now - suspension.At + Suspensions.Lease;
+        if (limit < suspension.Limit + RenewalInterval)
+            return null;
+        if (maxDowntime < limit)
+            limit = maxDowntime.Value;
+        return limit > suspension.Limit ? task with { Suspension = suspension with { Limit = limit } } : null;
+    }
+}

@@ -1,0 +1,101 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Stops the users of held volumes, in a way that their node can undo without a manager. Pure.</summary>
+internal static class Suspensions
+{
+    public const string ResumedError =
+        "the node started the volume's tasks again: it reached the downtime limit, or lost contact with the managers";
+
+    /// <summary>A node resumes a task this long after the last renewal. It outlasts a change of leader.</summary>
+    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
+
+    /// <summary>Suspends the users of the copies. Evicts those that have not started or have an older agent.</summary>
+    public static ImmutableArray<Change> StopUsers(
+        StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, DateTimeOffset now)
+    {
+        var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
+        foreach (var copy in copies.Select(copy => copy with { Hold = hold }))
+            foreach (var user in WantedUsersOf(state, copy))
+            {
+                if (!CanSuspend(state, user))
+                    stopped.TryAdd(user.Key, Evicted(user, copy, now));
+                else
+                    foreach (var task in WithSharers(state, user))
+                        stopped[task.Key] = Suspended(stopped.GetValueOrDefault(task.Key, task), copy, now);
+            }
+        return [.. stopped.Values.Select(Change.Update)];
+    }
+
+    /// <summary>
+    /// Evicts the suspended users before a name is switched to another copy. Once they have ended,
+    /// <see cref="VolumeHold.IsBroken"/> is final.
+    /// </summary>
+    /// <returns>empty if all of them are evicted already</returns>
+    public static ImmutableArray<Change> EndUsers(
+        StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now) =>
+    [
+        .. copies.Where(copy => copy.Hold is { StopsTasks: true })
+            .SelectMany(copy => WantedUsersOf(state, copy).Where(IsStaying).Select(task => Evicted(task, copy, now)))
+            .DistinctBy(task => task.Id).Select(Change.Update),
+    ];
+
+    /// <summary>The node has reported that none of the suspended task's containers runs.</summary>
+    public static bool IsStopped(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Stopped;
+
+    /// <summary>The node has resumed the task although the managers still want it suspended.</summary>
+    public static bool HasResumed(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Resumed;
+
+    /// <summary>The task has not ended, and is not about to be replaced.</summary>
+    public static bool IsStaying(ServiceTask task) =>
+        task is { Desired: <= TaskState.Complete, Eviction: null or { Gentle: true } }
+        && !task.Status.State.IsTerminal();
+
+    public static bool AreSupportedBy(Node? node) =>
+        node is not null && node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
+
+    /// <summary>The copies that the task was suspended for, and that are still active.</summary>
+    public static Volume[] CopiesOf(StateSnapshot state, ServiceTask task) =>
+    [
+        .. state.VolumesOn(task.NodeId!.Value)
+            .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
+    ];
+
+    private static IEnumerable<ServiceTask> WantedUsersOf(StateSnapshot state, Volume copy) =>
+        VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
+
+    /// <summary>A task that shares the network namespace of another one loses it when that one stops.</summary>
+    private static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, ServiceTask task) =>
+        state.SharersOf(task.Id).Values.Where(sharer => CanSuspend(state, sharer))
+            .SelectMany(sharer => WithSharers(state, sharer)).Prepend(task);
+
+    private static bool CanSuspend(StateSnapshot state, ServiceTask task) =>
+        state.Level >= Formats.DataSafety && task.Desired == TaskState.Running && IsStaying(task) && HasStarted(task)
+        && state.Node(task.NodeId!.Value) is { IsDown: false } node && AreSupportedBy(node);
+
+    /// <summary>The main container has run, so a pod's init containers are done.</summary>
+    private static bool HasStarted(ServiceTask task) => task.Status
+        is { State: TaskState.Running } or { Container.Pid: > 0 } or { Restarts: > 0 } or { Suspension: not null };
+
+    private static ServiceTask Suspended(ServiceTask task, Volume copy, DateTimeOffset now)
+    {
+        var suspension = task.Suspension;
+        if (suspension is null || HasResumed(task))
+            suspension = new Suspension
+            {
+                Number = (task.Status.Suspension?.Number ?? 0) + 1,
+                Reason = VolumeHolds.TextOf(copy)!,
+                At = now,
+                Limit = copy.Hold!.MaxDowntime < Lease ? copy.Hold.MaxDowntime.Value : Lease,
+            };
+        return task with
+        {
+            Meta = task.Meta.Touched(now),
+            Suspension = suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] },
+        };
+    }
+
+    private static ServiceTask Evicted(ServiceTask task, Volume copy, DateTimeOffset now) =>
+        task.Evicted(new Eviction { Reason = VolumeHolds.TextOf(copy)!, At = now });
+}

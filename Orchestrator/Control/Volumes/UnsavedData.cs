@@ -1,0 +1,14 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Data that tasks keep outside of their named volumes; see <see cref="ImageVolumes"/>. Pure.</summary>
+internal static class UnsavedData
+{
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, ServiceTask task) =>
+        task.Status.ImageVolumes.Select(path => ImageVolumes.Warning(state.SpecOf(task), path));
+
+    /// <returns>empty if the users of the copy have no such data</returns>
+    public static string WarningOf(StateSnapshot state, Volume copy) =>
+        string.Join("; ", VolumeHolds.UsersOf(state, copy).SelectMany(task => WarningsOf(state, task)).Distinct());
+}

@@ -1,0 +1,43 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Creates the rows for volumes that were in use before the cluster tracked them. Pure.</summary>
+internal static class VolumeAdoption
+{
+    /// <summary>Each slot keeps the copy on which it ran last. Copies left behind are listed as stale.</summary>
+    public static IEnumerable<Change> Of(StateSnapshot state, DateTimeOffset now)
+    {
+        var draft = new VolumeDraft(state, now);
+        var uses = (
+            from task in state.Tasks.Values
+            where VolumeMounts.HasRun(task) && state.Service(task.ServiceId) is not null
+            from mount in VolumeMounts.Of(state, task)
+            orderby task.Desired <= TaskState.Complete descending, task.Meta.CreatedAt descending
+            select (task, mount)).ToArray();
+        foreach (var (task, mount) in uses)
+            Adopt(state, draft, task, mount);
+        foreach (var (task, mount) in uses)
+            if (state.Node(task.NodeId!.Value) is { } node && draft.CopiesOf(mount.Name) is var copies
+                && copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
+                draft.Put(draft.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
+        return draft.Changes.Concat(
+            PlacementRecords.After(state, state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt), now));
+    }
+
+    /// <summary>Records the copy on the task's node, unless the task's slot has one already.</summary>
+    public static void Adopt(StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount)
+    {
+        var slot = VolumeMounts.SlotOf(state, task);
+        if (state.Node(task.NodeId!.Value) is not { } node || state.Service(task.ServiceId) is not { } service
+            || !mount.IsLocalOn(node) || (slot is not null && draft.OfSlot(mount.Name, slot) is not null))
+            return;
+        var volume = draft.ActiveOn(mount.Name, node.Id) ?? draft.New(mount.Name, node, task.Key) with
+        {
+            IsCreated = true,
+            IsPerNode = VolumeMounts.IsSharedByReplicas(service.Spec, mount.Mount)
+                || draft.CopiesOf(mount.Name).Any(copy => copy.IsBound),
+        };
+        draft.Put(slot is null ? volume : volume with { Slots = volume.Slots.Add(slot) });
+    }
+}

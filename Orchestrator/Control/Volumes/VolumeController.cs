@@ -1,0 +1,141 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// Reconciles the volumes of a node with the inventory that the node reports, and releases abandoned holds. The keys
+/// are node ids.
+/// </summary>
+public sealed class VolumeController : IController
+{
+    public string Name => "volumes";
+
+    public TableSet Watches { get; } =
+        new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns, Table.Namespaces);
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
+        NodesWithRows(change).Concat(NodesWithIdentities(change)).Concat(RejoinedNodes(change)).Distinct();
+
+    /// <summary>The former node may be marked down before or after its host has joined again.</summary>
+    private static IEnumerable<string> RejoinedNodes(StateChange change)
+    {
+        if (change.Snapshot.Placements.IsEmpty)
+            yield break;
+        var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
+        if (changed is { Count: 0 })
+            yield break;
+        foreach (var node in change.Snapshot.Nodes.Values)
+            if (node.Description.Volumes is { FormerNodeIds: { IsEmpty: false } former }
+                && (changed is null || changed.Overlaps(former.Add(node.Key))))
+                yield return node.Key;
+    }
+
+    /// <summary>The copies of a namespace that a restore has lost are recorded when it is created again.</summary>
+    private static IEnumerable<string> NodesWithIdentities(StateChange change)
+    {
+        var nodes = change.Keys is { } keys && keys.All(key => key.Table != Table.Namespaces)
+            ? keys.Where(key => key.Table == Table.Nodes).Select(key => key.Key)
+            : change.Snapshot.Nodes.Keys;
+        return nodes.Where(id => VolumeRecovery.AppliesTo(change.Snapshot.Node(new(id))));
+    }
+
+    private static IEnumerable<string> NodesWithRows(StateChange change)
+    {
+        var state = change.Snapshot;
+        if (state.Volumes.IsEmpty)
+            return [];
+        if (change.Keys is not { } keys)
+            return state.VolumesByNode.Keys;
+        var changed = keys.Select(key => key.Table switch
+        {
+            Table.Nodes => key.Key,
+            Table.Volumes => state.Volumes.GetValueOrDefault(key.Key)?.NodeId.Value,
+            _ => null,
+        }).OfType<string>();
+        if (keys.Any(key => key.Table is Table.VolumeMoves or Table.BackupRuns))
+            changed = changed.Concat(state.Volumes.Values.Where(volume => VolumeHolds.IsAbandoned(state, volume))
+                .Select(volume => volume.NodeId.Value));
+        // Any node may turn out to have the disk of a lost one.
+        return keys.Any(key => key.Table == Table.Nodes)
+            ? changed.Concat(state.VolumesByNode.Keys.Where(id => state.Node(new(id)) is not { IsDown: false }))
+            : changed;
+    }
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var (state, draft) = (context.State, new VolumeDraft(context.State, context.Now));
+        var node = state.Node(new NodeId(key));
+        if (VolumeRecovery.AppliesTo(node)
+            && new VolumeRecovery(state, node!, context.Now).Decide() is { IsEmpty: false } recovered)
+            return new ControllerDecision([Transaction.Of([.. recovered])], null);
+        foreach (var volume in state.VolumesOn(new NodeId(key)))
+        {
+            if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
+                VolumeHolds.Keep(draft, volume);
+            else if (VolumeHolds.IsAbandoned(state, volume))
+                VolumeHolds.Release(draft, volume);
+            else if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
+            {
+                draft.Delete(volume);
+                draft.PutKeepingGeneration(
+                    volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
+            }
+            else if (WasPruned(state, draft, volume))
+                draft.Delete(volume);
+            else if (node is not null)
+                Reconcile(draft, volume, node);
+            // Copies with data that a task needs stay, so that the task waits instead of starting empty.
+            else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
+                draft.Delete(volume);
+        }
+        Change[] changes = [.. draft.Changes, .. PathHomes.AfterRejoin(state, node)];
+        return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
+    }
+
+    /// <summary>
+    /// A stale copy was deleted through Docker. Without an intact current copy its row stays: the row records a reset,
+    /// and the engine's disk may only be unmounted.
+    /// </summary>
+    private static bool WasPruned(StateSnapshot state, VolumeDraft draft, Volume volume)
+    {
+        if (volume is not { IsStale: true, Hold: null, Removal.Length: 0 }
+            || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node))
+            return false;
+        var users = new VolumeUsers(state);
+        return users.IsMissing(volume) && node.Description.Volumes?.Find(volume.EngineName) is null
+            && draft.CopiesOf(volume.Name).Any(copy => copy.IsActive && copy.IsCreated && !users.IsMissing(copy));
+    }
+
+    private static void Reconcile(VolumeDraft draft, Volume volume, Node node)
+    {
+        var inventory = node.Description.Volumes;
+        var found = inventory?.Find(volume.EngineName);
+        var result = inventory?.Removals.FirstOrDefault(one => one.Removal == volume.Removal);
+        if (result is { Error.Length: 0 } || (found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive))
+            draft.Delete(volume);
+        else if (result is not null)
+            draft.Put(volume with
+            {
+                Removal = "",
+                Warning = $"volume {volume.PlainName} was not removed from node {volume.Hostname}: {result.Error}",
+                IsStale = volume.IsStale || draft.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
+            });
+        else if ((found?.Id == volume.Id && !volume.IsLabelled) || volume.Hostname != node.Description.Hostname)
+            draft.Put(volume with
+            {
+                IsLabelled = volume.IsLabelled || found?.Id == volume.Id, Hostname = node.Description.Hostname,
+            });
+    }
+
+    /// <summary>A task has taken another copy while the removal was pending.</summary>
+    private static bool Replaces(Volume other, Volume removed) => other.IsActive
+        && (other.NodeId == removed.NodeId || (other.IsBound && !removed.IsPerNode)
+            || other.Slots.Intersect(removed.Slots).Any());
+
+    /// <summary>A host gets a new node id when it joins again or restores a backup, and keeps its volumes.</summary>
+    private static Node? Rejoined(StateSnapshot state, VolumeDraft draft, Volume volume) =>
+        state.Nodes.Values.FirstOrDefault(node => node.IsReady && node.Description.Hostname == volume.Hostname
+            && node.Description.Volumes?.Find(volume.EngineName)?.Id == volume.Id
+            && !draft.CopiesOf(volume.Name).Any(copy => copy.NodeId == node.Id
+                && (copy.EngineName == volume.EngineName || (copy.IsActive && volume.IsActive))));
+}

@@ -1,0 +1,105 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>The volume table with the changes of one decision on top. Names are loaded on first use.</summary>
+internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
+{
+    private readonly Dictionary<string, List<Volume>> _copies = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Name, string Slot), Volume> _bySlot = [];
+    private readonly SortedDictionary<string, Change> _changes = new(StringComparer.Ordinal);
+
+    /// <summary>Bindings come last: the store refuses a second one until the first is released.</summary>
+    public IEnumerable<Change> Changes => _changes.Values.OrderBy(change => change.Value is Volume { IsBound: true });
+
+    public static Change ChangeOf(Volume volume) =>
+        volume.Meta.Version == 0 ? Change.Create(volume) : Change.Update(volume);
+
+    /// <summary>Stale copies included.</summary>
+    public IReadOnlyList<Volume> CopiesOf(string name) => Load(name);
+
+    public Volume? ActiveOn(string name, NodeId node) => Load(name).Find(copy => copy.NodeId == node && copy.IsActive);
+
+    /// <summary>The active copy with the data of this slot.</summary>
+    public Volume? OfSlot(string name, string slot)
+    {
+        Load(name);
+        return _bySlot.GetValueOrDefault((name, slot));
+    }
+
+    /// <summary>A row that is not in the draft yet.</summary>
+    /// <param name="origin">unique text from which the id is derived</param>
+    public Volume New(string name, Node node, string origin) => new()
+    {
+        Id = $"{StableHash.Of($"{origin}/{name}"):x16}",
+        Meta = ObjectMeta.New(now),
+        Name = name,
+        EngineName = name,
+        NodeId = node.Id,
+        Hostname = node.Description.Hostname,
+    };
+
+    /// <summary>A copy that joins others, or becomes current or stale, gets the next generation.</summary>
+    public Volume Put(Volume volume)
+    {
+        var copies = Load(volume.Name);
+        var old = copies.Find(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
+        var isTransition = old is null ? copies.Count > 0 : old.IsStale != volume.IsStale;
+        return PutKeepingGeneration(isTransition ? WithNextGeneration(volume) : volume);
+    }
+
+    public Volume WithNextGeneration(Volume volume)
+    {
+        if (state.Level < Formats.DataSafety)
+            return volume;
+        var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
+        var last = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
+        return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), last + 1) };
+    }
+
+    /// <summary>For recording what happened earlier.</summary>
+    public Volume PutKeepingGeneration(Volume volume)
+    {
+        volume = volume with { Meta = volume.Meta.Touched(now) };
+        Unload(volume);
+        Load(volume.Name).Add(volume);
+        Index(volume);
+        _changes[volume.Key] = ChangeOf(volume);
+        return volume;
+    }
+
+    public void Delete(Volume volume)
+    {
+        Unload(volume);
+        if (volume.Meta.Version == 0)
+            _changes.Remove(volume.Key);
+        else
+            _changes[volume.Key] = Change.Delete(volume);
+    }
+
+    private List<Volume> Load(string name)
+    {
+        if (_copies.TryGetValue(name, out var copies))
+            return copies;
+        copies = [.. state.Volumes.StartingWith($"{name}/").Select(row => row.Value)];
+        copies.ForEach(Index);
+        return _copies[name] = copies;
+    }
+
+    private void Index(Volume volume)
+    {
+        foreach (var slot in volume.IsActive ? volume.Slots : [])
+            _bySlot[(volume.Name, slot)] = volume;
+    }
+
+    private void Unload(Volume volume)
+    {
+        var copies = Load(volume.Name);
+        var at = copies.FindIndex(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
+        if (at < 0)
+            return;
+        foreach (var slot in copies[at].IsActive ? copies[at].Slots : [])
+            _bySlot.Remove((volume.Name, slot));
+        copies.RemoveAt(at);
+    }
+}

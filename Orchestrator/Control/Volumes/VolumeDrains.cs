@@ -1,0 +1,29 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Which tasks a node still runs although it is drained or paused, because of their volumes. Pure.</summary>
+internal static class VolumeDrains
+{
+    /// <summary>The node's drain moves volumes, and the task stays until its own have moved.</summary>
+    public static bool Keeps(StateSnapshot state, Node node, ServiceTask task) =>
+        Draining.MoveRequestOf(node) is not null && task.OnlyNode is null
+        && (HasDataOn(state, node, task) || (task.Grant?.Shared ?? []).Any(
+            shared => state.Task(shared.TaskId) is { } owner && Keeps(state, node, owner)));
+
+    /// <summary>
+    /// A task whose data is on this node may be placed there despite the node's availability or a full disk.
+    /// Otherwise a backup or a failed move would leave it stopped.
+    /// </summary>
+    public static bool MayReturn(StateSnapshot state, Node node, ServiceTask task) =>
+        node is { IsReady: true, Description.RuntimeError.Length: 0 } && (Keeps(state, node, task)
+            || (node.Spec.Availability != Availability.Drain && task.Restart is { } restart
+                && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
+                && VolumeHolds.HasStopped(state, old)));
+
+    /// <summary>A service with <c>--volume-failover</c> keeps a cache, which is not worth moving.</summary>
+    private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>
+        VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task).Any(mount =>
+            state.Volumes.StartingWith($"{mount.Name}/{node.Key}/").Any(row => row.Value is { IsActive: true } copy
+                && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)))));
+}

@@ -1,0 +1,38 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>When a task may start without the data of its local volume.</summary>
+internal enum FailoverPolicy
+{
+    Never,
+
+    /// <summary>When the node is down, drained, removed or excluded by constraints: the cluster's setting.</summary>
+    NodeLost,
+
+    /// <summary>Whenever the node cannot take the task, and when the volume is missing: a service's opt-out.</summary>
+    Always,
+}
+
+/// <summary>Reads <see cref="ServiceOptions.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
+internal static class VolumeFailover
+{
+    public static FailoverPolicy Of(StateSnapshot state, ServiceId service) =>
+        state.Service(service)?.Spec is { } spec && ServiceOptions.VolumeFailover.IsSet(spec)
+            ? ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never
+            : IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
+
+    /// <summary>The task's volumes or bound paths allow its replacement on no other node.</summary>
+    public static bool IsPinned(StateSnapshot state, ServiceTask task) => task.NodeId is { } node
+        && (VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)))
+            || PathHomes.Of(state, state.SpecOf(task))?.NodeId == node)
+        && Of(state, task.ServiceId) == FailoverPolicy.Never;
+
+    public static bool IsClusterDefault(StateSnapshot state) => state.Level < Formats.Volumes
+        || ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels);
+
+    /// <param name="node">null: it was removed</param>
+    public static bool IsLost(Node? node) =>
+        node is null or { IsDown: true } or { Spec.Availability: Availability.Drain };
+}

@@ -1,0 +1,108 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <param name="Changes">for the same transaction as the draft's changes</param>
+/// <param name="Waiting">why the tasks may not stop yet, in which case the draft is unchanged</param>
+internal sealed record HoldStop(ImmutableArray<Change> Changes, string? Waiting);
+
+/// <summary>
+/// Places, tests and releases <see cref="VolumeHold"/> marks. Every placement updates the copy's row, so a placement
+/// and a hold cannot both be accepted. Pure.
+/// </summary>
+internal static class VolumeHolds
+{
+    /// <returns>why no other operation may use the copy; null if it is not held</returns>
+    public static string? TextOf(Volume copy) =>
+        copy.Hold is { } hold ? $"volume {copy.PlainName} is {hold.Reason}" : null;
+
+    /// <summary>Tasks that may have the copy open, including those that share the volumes of such a task.</summary>
+    public static IEnumerable<ServiceTask> UsersOf(StateSnapshot state, Volume copy) => copy.IsActive
+        ? state.TasksOn(copy.NodeId).Values.Where(task => !task.Status.State.IsTerminal() && Uses(state, task, copy))
+        : [];
+
+    /// <summary>A job's task is never stopped, because it would run again. Wait for it, or refuse.</summary>
+    public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
+        copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
+
+    /// <summary>Reserves the copies for an operation, and lets their tasks run. Check <see cref="TextOf"/> first.
+    /// </summary>
+    public static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
+    {
+        foreach (var copy in copies)
+            draft.Put(copy with { Hold = hold with { StopsTasks = false } });
+    }
+
+    /// <summary>
+    /// Holds the copies and stops their users, if the <see cref="AvailabilityGate"/> admits that. The stop does not
+    /// count as a failure. Check <see cref="TextOf"/> and <see cref="JobUsing"/> first.
+    /// </summary>
+    public static HoldStop Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
+        StopPurpose purpose, DateTimeOffset now)
+    {
+        var gate = new AvailabilityGate(state);
+        if (gate.Admit([.. copies.SelectMany(copy => UsersOf(state, copy))], purpose) is { } reason)
+            return new([], reason);
+        var stopping = hold with { StopsTasks = true };
+        foreach (var copy in copies)
+            draft.Put(copy with { Hold = stopping });
+        return new([.. gate.Conditions(), .. Suspensions.StopUsers(state, copies, stopping, now)], null);
+    }
+
+    /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
+    public static bool Interrupts(StateSnapshot state, ServiceTask task) => HasStopped(state, task)
+        || task is { Suspension: not null } or { Status: { Suspension: not null, Serves: false } }
+        || (task is { Status.State: < TaskState.Running, Restart: { } restart }
+            && state.Task(restart.Replaces) is { } old && HasStopped(state, old));
+
+    /// <summary>The copy's node is ready, and has reported every user of the copy as ended or suspended.</summary>
+    public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
+        copy.Hold is { StopsTasks: true, IsBroken: false }
+        && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
+
+    /// <summary>The task was evicted by a hold.</summary>
+    public static bool HasStopped(StateSnapshot state, ServiceTask task) => task.Eviction is { } eviction
+        && VolumeMounts.Of(state, task).Any(mount =>
+            eviction.Reason.StartsWith($"volume {EngineNames.Plain(mount.Name)} is ", StringComparison.Ordinal));
+
+    /// <summary>
+    /// For a state that is restored from the past: a copy that was incomplete then may have the current data now.
+    /// Without its hold, it is neither overwritten nor deleted.
+    /// </summary>
+    public static IEnumerable<Change> AfterRecovery(StateSnapshot state) => state.Volumes.Values
+        .Where(copy => copy is { IsIncomplete: true, Hold: not null }).Select(copy => Change.Update(copy with
+        {
+            Hold = null,
+            Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
+                + "saved. If that finished, it has the current data: select it with swarmnet volume reset "
+                + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
+        }));
+
+    /// <summary>Lets tasks use the copy again. An incomplete copy is deleted instead.</summary>
+    public static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    {
+        Hold = null,
+        Removal = copy is { IsIncomplete: true, Removal.Length: 0 } ? $"incomplete/{copy.Id}" : copy.Removal,
+    });
+
+    /// <summary>Releases a copy of a move without deleting it: it may be all that is left of the data.</summary>
+    public static Volume Keep(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    {
+        Hold = null,
+        Warning = !copy.IsIncomplete ? copy.Warning
+            : $"Docker volume {copy.EngineName} on node {copy.Hostname} is left from an unfinished move, and may be "
+                + "partial. If the source is lost, select it with swarmnet volume reset "
+                + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
+    });
+
+    /// <summary>The operation that holds the copy is gone or over.</summary>
+    public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Hold is { } hold
+        && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation) is null or IVolumeOperation { IsOver: true };
+
+    private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
+        VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
+        || (task.Grant?.Shared ?? []).Any(shared =>
+            Dependencies.Of(state.SpecOf(task)).Any(source => source.Volumes && source.Service == shared.Service)
+            && state.Task(shared.TaskId) is { } owner && Uses(state, owner, copy));
+}

@@ -1,0 +1,94 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Templates;
+using Orchestrator.Core.Templating;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>A task's mount of a named volume.</summary>
+/// <param name="Name">as <see cref="Volume.Name"/></param>
+internal sealed record VolumeMount(string Name, Mount Mount)
+{
+    /// <summary>The cluster tracks it on this node. An existing volume decides: engines ignore new options.</summary>
+    public bool IsLocalOn(Node? node) =>
+        node?.Description.Volumes?.Find(Name)?.IsLocal ?? VolumeDrivers.IsLocal(Mount.Volume?.Driver);
+}
+
+/// <summary>Resolves the named volumes of tasks. Pure.</summary>
+internal static class VolumeMounts
+{
+    public static ImmutableArray<VolumeMount> Of(StateSnapshot state, ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        return spec.Template.HasMounts() ? Of(spec, task.ServiceId, task.Slot) : [];
+    }
+
+    public static ImmutableArray<VolumeMount> Of(ServiceSpec spec, ServiceId service, int slot)
+    {
+        var context = new TemplateContext
+        {
+            ServiceId = service, ServiceName = spec.Name, ServiceLabels = spec.Labels, Slot = slot,
+            Namespace = spec.Namespace,
+        };
+        return
+        [
+            .. spec.Template.AllMounts().Where(IsNamed)
+                .Select(mount => new VolumeMount(Expand(mount.Source, context), mount))
+                .Where(mount => mount.Name.Length > 0 && !mount.Name.Contains('/', StringComparison.Ordinal)
+                    && EngineNames.ProblemOf(spec.Namespace, mount.Name) is null)
+                .Select(mount => mount with { Name = EngineNames.Of(spec.Namespace, mount.Name) }),
+        ];
+    }
+
+    /// <summary>The successor of a task gets the same name, on any node.</summary>
+    public static bool IsNamed(Mount mount) => mount is { Type: MountType.Volume, Source.Length: > 0 }
+        && !mount.IsScratch() && !Uses(mount, ".Node.") && !Uses(mount, ".Task.ID") && !Uses(mount, ".Task.Name")
+        && !Uses(mount, ".Task.IP");
+
+    public static bool IsLocal(Mount mount) => IsNamed(mount) && VolumeDrivers.IsLocal(mount.Volume?.Driver);
+
+    public static bool MayHoldUntrackedData(Mount mount) =>
+        mount is { ReadOnly: false, Source.Length: > 0 } && !IsLocal(mount) && !mount.IsScratch();
+
+    public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot") || Uses(mount, ".Task.Ordinal");
+
+    /// <summary>Several tasks of the service mount this same name at a time.</summary>
+    public static bool IsSharedByReplicas(ServiceSpec spec, Mount mount) =>
+        spec.Mode.IsPerNode || (AutoscaleOptions.MostAtOnce(spec) > 1 && !IsPerSlot(mount));
+
+    /// <summary>The task's entry in <see cref="Volume.Slots"/>; null for a task of a global service.</summary>
+    public static string? SlotOf(StateSnapshot state, ServiceTask task) =>
+        task.OnlyNode is null ? state.NameOf(task) : null;
+
+    /// <summary>A rejected task counts until it is retried.</summary>
+    public static bool NeedsVolumes(ServiceTask task) => task.Desired <= TaskState.Complete
+        && (!task.Status.State.IsTerminal() || task.Status.State == TaskState.Rejected);
+
+    /// <summary>The tasks on the volume's node that mount it, in any state.</summary>
+    public static IEnumerable<ServiceTask> TasksOn(StateSnapshot state, Volume volume) =>
+        state.TasksOn(volume.NodeId).Values.Where(task => Of(state, task).Any(mount => mount.Name == volume.Name));
+
+    /// <summary>For each slot of the service, the newest task that has run.</summary>
+    public static Dictionary<int, ServiceTask> LastRunOf(StateSnapshot state, ServiceId service) =>
+        state.TasksOf(service).Values.Where(HasRun).GroupBy(task => task.Slot).ToDictionary(
+            slot => slot.Key,
+            slot => slot.MaxBy(task => (task.Desired <= TaskState.Complete, task.Meta.CreatedAt))!);
+
+    public static bool HasRun(ServiceTask task) => task.NodeId is not null && (task.RunningSince is not null
+        || task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Failed);
+
+    private static bool Uses(Mount mount, string field) =>
+        mount.Source.Contains("{{", StringComparison.Ordinal) && mount.Source.Contains(field, StringComparison.Ordinal);
+
+    private static string Expand(string source, TemplateContext context)
+    {
+        try
+        {
+            return TemplateExpander.Expand(source, context);
+        }
+        catch (TemplateException)
+        {
+            return ""; // the agent rejects the task with this error
+        }
+    }
+}

@@ -1,0 +1,130 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Templates;
+using Orchestrator.Core.Templating;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>The part of <see cref="InUse"/> that decides which copies of volumes must not be deleted. Pure.</summary>
+internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
+{
+    private readonly Dictionary<NodeId, ILookup<string, Service>> _byNode = [];
+
+    private VolumeUsers Users => field ??= new(state);
+
+    private ILookup<string, Service> ByName => field ??= (
+        from use in specs
+        where use.Spec.Template.HasMounts()
+        from slot in use.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot) ? SlotsOf(use.Service) : [1]
+        from mount in VolumeMounts.Of(use.Spec, use.Service.Id, slot)
+        select (mount.Name, use.Service)).DistinctBy(use => (use.Name, use.Service.Id))
+        .ToLookup(use => use.Name, use => use.Service);
+
+    /// <summary>The slots that have data, by qualified service name.</summary>
+    private ILookup<string, int> RecordedSlots => field ??= (
+        from copy in state.Volumes.Values
+        from slot in copy.Slots
+        let dot = slot.LastIndexOf('.')
+        select (Service: Namespaces.Qualify(copy.Namespace, slot[..dot]),
+            Number: int.TryParse(slot.AsSpan(dot + 1), out var number) ? number : 1))
+        .ToLookup(slot => slot.Service, slot => slot.Number);
+
+    /// <summary>The services whose tasks would start on this copy.</summary>
+    public IEnumerable<Service> ServicesOf(Volume copy) =>
+        copy.IsActive ? ByName[copy.Name].Where(service => copy.IsBound || NeedsPerNodeCopy(service, copy)) : [];
+
+    /// <returns>why the copy must not be deleted; null if it may be</returns>
+    public string? RefusalFor(Volume copy)
+    {
+        if (VolumeHolds.TextOf(copy) is { } hold)
+            return $"{hold}: wait until that has finished, or cancel it";
+        if (copy is { IsStale: true, IsIncomplete: false })
+            return RefusalForSpare(copy.Name, isUnknown: false);
+        var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
+            ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
+        return user is null ? null : $"volume {copy.PlainName} is in use by {user}: remove the service first; or, to "
+            + $"start empty, scale it to 0 and run swarmnet volume reset {EngineNames.Arguments(copy.Name)}";
+    }
+
+    /// <summary>For Docker's routes, which know a volume only by its name in an engine.</summary>
+    /// <inheritdoc cref="RefusalFor(Volume)"/>
+    public string? RefusalFor(Node node, string engineName)
+    {
+        if (PendingReports.IsAwaited(node))
+            return PendingReports.TextOf(node);
+        var row = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
+        if (row is { IsActive: true } or { Hold: not null })
+            return RefusalFor(row);
+        var found = node.Description.Volumes?.Find(engineName);
+        var name = row?.Name ?? found?.CopyOf ?? engineName;
+        var isUnknown = row is null
+            ? found is { Id.Length: > 0 } or { Identity: not null }
+            : VolumeReference.To(row).HasBecomeCurrent(found);
+        if (state.Volumes.StartingWith($"{name}/").Any())
+            return RefusalForSpare(name, isUnknown);
+        return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
+            ? $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}: remove the service first"
+            : null;
+    }
+
+    /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
+    /// <param name="isUnknown">a cluster created the copy, but this state does not know its role</param>
+    private string? RefusalForSpare(string name, bool isUnknown)
+    {
+        var mayBeNewest = isUnknown
+            || state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive && IsUnavailable(row.Value));
+        return mayBeNewest && ByName[name].FirstOrDefault() is { } service
+            ? $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}, and this copy may have its "
+                + "newest available data: see swarmnet doctor"
+            : null;
+    }
+
+    private bool IsUnavailable(Volume copy) =>
+        state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)
+        || Users.IsMissing(copy);
+
+    /// <summary>Scaling down releases the highest slots. Scaling to 0 only stops a service, and releases none.
+    /// </summary>
+    private IEnumerable<int> SlotsOf(Service service)
+    {
+        var mode = service.Spec.Mode;
+        if (mode.IsPerNode)
+            return [0];
+        var count = mode.IsJob ? Math.Max(1, mode.TotalCompletions) : AutoscaleOptions.MostAtOnce(service.Spec);
+        return count > 0 ? Enumerable.Range(1, (int)count) : RecordedSlots[service.UniqueName!].Union([1]);
+    }
+
+    private bool NeedsPerNodeCopy(Service service, Volume copy)
+    {
+        if (!service.Spec.Mode.IsPerNode)
+            return SlotsOf(service).Any(slot => copy.Slots.Contains($"{service.Spec.Name}.{slot}"));
+        // A global service has no task on an available node only if its constraints exclude the node.
+        return state.Node(copy.NodeId) is { } node && (!node.TakesTasks || service.Spec.Mode.IsJob
+            || state.TasksOf(service.Id).Values.Any(task => task.OnlyNode == node.Id
+                && task.Desired <= TaskState.Complete));
+    }
+
+    /// <summary>Names with a template of the node have no rows, but each task there mounts the same volume.</summary>
+    private ILookup<string, Service> ByNameOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
+        from use in specs
+        from mount in use.Spec.Template.AllMounts()
+        where mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()
+            && !VolumeMounts.IsNamed(mount)
+        from slot in VolumeMounts.IsPerSlot(mount) ? SlotsOf(use.Service) : [1]
+        let task = new ServiceTask { Id = new("next"), ServiceId = use.Service.Id, Revision = 0, Slot = slot }
+        select (Name: NameOf(mount, TemplateContext.Of(task, use.Spec, node)), use.Service))
+        .ToLookup(use => use.Name, use => use.Service));
+
+    private static string NameOf(Mount mount, TemplateContext context)
+    {
+        try
+        {
+            return EngineNames.Of(context.Namespace, TemplateExpander.Expand(mount.Source, context));
+        }
+        catch (TemplateException)
+        {
+            return ""; // no task can mount it
+        }
+    }
+}

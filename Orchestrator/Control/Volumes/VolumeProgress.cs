@@ -1,0 +1,62 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// Updates volumes from the statuses of their tasks. It runs in the transaction that stores the statuses, because an
+/// ended task may be deleted before a controller sees it. Pure.
+/// </summary>
+internal static class VolumeProgress
+{
+    /// <param name="reported">tasks with their new statuses</param>
+    public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> reported, DateTimeOffset now)
+    {
+        if (state.Level < Formats.Volumes)
+            return [];
+        var draft = new VolumeDraft(state, now);
+        var neverCreated = new HashSet<TaskId>();
+        foreach (var task in reported)
+            foreach (var mount in VolumeMounts.Of(state, task))
+            {
+                var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;
+                if (draft.ActiveOn(mount.Name, task.NodeId!.Value) is not { } volume)
+                {
+                    // The task was placed just before the cluster began to track volumes.
+                    if (hasStarted && draft.CopiesOf(mount.Name).All(copy => copy.IsActive))
+                        VolumeAdoption.Adopt(state, draft, task, mount);
+                    continue;
+                }
+                if (!volume.IsCreated && (task.Status.Container is not null || VolumeMounts.HasRun(task)
+                    || task.Status.Containers.Any(container => container.ContainerId.Length > 0)))
+                    volume = draft.Put(volume with { IsCreated = true });
+                if (hasStarted && VolumeMounts.SlotOf(state, task) is { } slot && !volume.Slots.Contains(slot))
+                    CompleteFailover(state, draft, volume, slot);
+                if (volume.IsCreated || task.Status.State is not (TaskState.Rejected or TaskState.Shutdown))
+                    continue;
+                // A first task with a wrong image must not pin the service to a node that has no data.
+                neverCreated.Add(task.Id);
+                if (VolumeMounts.TasksOn(state, volume).All(other => neverCreated.Contains(other.Id)
+                    || other.Status.State is TaskState.Rejected or TaskState.Shutdown))
+                    draft.Delete(volume);
+            }
+        foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(one => Suspensions.CopiesOf(state, one)))
+            if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
+                draft.Put(held with { Hold = hold with { IsBroken = true } });
+        return draft.Changes.Concat(PlacementRecords.After(state, reported, now));
+    }
+
+    /// <summary>The slot moves only now that its new task runs: until then the old node may still return.</summary>
+    private static void CompleteFailover(StateSnapshot state, VolumeDraft draft, Volume target, string slot)
+    {
+        if (draft.OfSlot(target.Name, slot) is { } source)
+        {
+            var remaining = source.Slots.Remove(slot);
+            var isReplaced = source.IsBound
+                && remaining.All(
+                    other => state.In(source.Namespace).ServiceNamed(other[..other.LastIndexOf('.')]) is null);
+            draft.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
+            target = target with { IsPerNode = target.IsPerNode && !isReplaced };
+        }
+        draft.Put(target with { Slots = target.Slots.Add(slot) });
+    }
+}

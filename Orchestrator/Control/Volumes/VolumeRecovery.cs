@@ -1,0 +1,117 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// Updates the volume table from the identities that one node reports. They are ahead of the table after a cluster
+/// restore. The highest generation wins, so nodes may reconnect in any order. Pure; one instance for each decision.
+/// </summary>
+internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
+{
+    private readonly VolumeDraft _draft = new(state, now);
+    private readonly SortedDictionary<string, Change> _evictions = new(StringComparer.Ordinal);
+
+    public static bool AppliesTo(Node? node) => node is { IsDown: false, Description.Volumes: { } inventory }
+        && inventory.Volumes.Any(found => found.Identity is not null);
+
+    public ImmutableArray<Change> Decide()
+    {
+        var reported = node.Description.Volumes!.Volumes
+            .Where(found => found is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
+            .OrderBy(found => found.Identity!.IsStale).ThenByDescending(found => found.Identity!.Generation);
+        foreach (var copy in reported.Select(RowOf))
+            if (copy.IsStale)
+                RecordStale(copy);
+            else
+                RecordCurrent(copy);
+        return [.. _draft.Changes, .. _evictions.Values];
+    }
+
+    private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } space
+        || state.All(StoredKinds.Namespaces).ContainsKey(space);
+
+    private Volume RowOf(EngineVolume found)
+    {
+        var identity = found.Identity!;
+        return _draft.New(identity.Name, node, "") with
+        {
+            Id = identity.Id, EngineName = found.Name, Origin = identity.Origin, Slots = identity.Slots,
+            StoredGeneration = identity.Generation, IsStale = identity.IsStale, IsPerNode = identity.IsPerNode,
+            IsIncomplete = identity.IsIncomplete, IsCreated = true, IsLabelled = found.Id == identity.Id,
+        };
+    }
+
+    /// <summary>
+    /// Without an active row, tasks would start empty. So a superseded copy stays active until its successor is
+    /// reported, and its node refuses to mount it (<see cref="VolumeReference.IsSuperseded"/>).
+    /// </summary>
+    private void RecordStale(Volume copy)
+    {
+        var known = _draft.CopiesOf(copy.Name);
+        if (known.Any(row => IsSame(row, copy)))
+            return;
+        if (!copy.IsIncomplete && known.All(row => row.IsIncomplete))
+            _draft.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 });
+        else
+            _draft.PutKeepingGeneration(copy);
+    }
+
+    private void RecordCurrent(Volume copy)
+    {
+        var rivals = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
+        if (rivals.Any(row => row.Generation >= copy.Generation || row.Removal.Length > 0)
+            || (rivals.Length == 0 && WasResetAfter(copy)))
+            return;
+        var own = Array.Find(rivals, row => row.Key == copy.Key);
+        var inherited = rivals.SelectMany(row => Replace(row, copy)).ToArray();
+        _draft.PutKeepingGeneration(copy with
+        {
+            Meta = own?.Meta ?? copy.Meta,
+            Hold = own?.Hold,
+            Slots = [.. copy.Slots.Union(inherited)],
+            Warning = rivals.Length == 0 ? "" : $"volume {copy.PlainName} now uses Docker volume {copy.EngineName} on "
+                + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
+        });
+    }
+
+    /// <summary>
+    /// Rows that were already stale when they were recorded do not count: the source of a failover becomes stale after
+    /// its successor became current.
+    /// </summary>
+    private bool WasResetAfter(Volume copy) => copy.IsBound && _draft.CopiesOf(copy.Name).Any(row =>
+        row is { IsStale: true, IsIncomplete: false, IsPerNode: false } && row.Generation > copy.Generation
+        && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds());
+
+    /// <returns>the slots that the copy takes over</returns>
+    private ImmutableArray<string> Replace(Volume row, Volume copy)
+    {
+        var users = VolumeHolds.UsersOf(state, row);
+        // Only some replicas have failed over: the copy still has the data of the others.
+        if (row.IsPerNode && copy.IsPerNode && row.NodeId != copy.NodeId && row.Lineage != copy.Lineage)
+        {
+            Evict(users.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
+            _draft.PutKeepingGeneration(row with { Slots = row.Slots.RemoveRange(copy.Slots) });
+            return [];
+        }
+        if (row.Key != copy.Key || row.Id != copy.Id)
+            Evict(users, copy);
+        if (!IsSame(row, copy))
+            _draft.PutKeepingGeneration(row with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
+        else if (row.Key != copy.Key)
+            _draft.Delete(row); // the host has a new node id
+        return row.Slots;
+    }
+
+    private void Evict(IEnumerable<ServiceTask> tasks, Volume copy)
+    {
+        var eviction = new Eviction { Reason = $"volume {copy.PlainName} has a newer copy", At = now };
+        foreach (var task in tasks.Where(task => task.Desired <= TaskState.Complete))
+            _evictions.TryAdd(task.Key, Change.Update(task.Evicted(eviction)));
+    }
+
+    private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
+
+    /// <summary>At most one of the two can be current.</summary>
+    private static bool Competes(Volume row, Volume copy) => row.IsActive && (row.NodeId == copy.NodeId
+        || (copy.IsBound ? row.IsBound || !row.Slots.IsEmpty : row.Slots.Intersect(copy.Slots).Any()));
+}

@@ -1,0 +1,43 @@
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Records a new copy while a move or a restore fills it, and then switches the name to it. Pure.</summary>
+internal static class VolumeSwitch
+{
+    /// <summary>
+    /// Adds an incomplete copy under a free engine name. No task uses or adopts it, and
+    /// <see cref="VolumeHolds.Release"/> deletes it. The caller creates it in the engine.
+    /// </summary>
+    /// <param name="name">as <see cref="Volume.Name"/></param>
+    public static Volume Begin(VolumeDraft draft, string name, Node node, VolumeHold hold)
+    {
+        var copy = draft.New(name, node, hold.Operation) with
+        {
+            IsStale = true, IsIncomplete = true, IsLabelled = true, Hold = hold with { StopsTasks = false },
+        };
+        var inventory = node.Description.Volumes ?? new VolumeInventory();
+        var isFree = inventory.Covers(name) && inventory.Find(name) is null
+            && !draft.CopiesOf(name).Any(other => other.NodeId == node.Id && other.EngineName == name);
+        return draft.Put(isFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
+    }
+
+    /// <summary>
+    /// Makes the filled copy active in place of others, which become stale, and releases the holds of all of them.
+    /// Their users must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.
+    /// </summary>
+    /// <param name="replaced">the copies whose slots it takes over; an active copy on its own node is added</param>
+    public static Volume Complete(VolumeDraft draft, Volume target, IEnumerable<Volume> replaced)
+    {
+        var old = replaced.Append(draft.ActiveOn(target.Name, target.NodeId)).OfType<Volume>()
+            .DistinctBy(copy => copy.Key).ToArray();
+        foreach (var copy in old)
+            draft.Put(copy with { IsStale = true, Slots = [], Hold = null });
+        var isBound = old.Any(copy => copy.IsBound)
+            || (old.Length == 0 && !draft.CopiesOf(target.Name).Any(copy => copy.IsActive));
+        return draft.Put(target with
+        {
+            IsStale = false, IsIncomplete = false, IsCreated = true, IsPerNode = !isBound, Hold = null,
+            Slots = [.. old.SelectMany(copy => copy.Slots).Distinct()],
+            Origin = old.FirstOrDefault()?.Lineage ?? "",
+        });
+    }
+}

@@ -1,0 +1,38 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>The volumes of a state with their users. Use is derived from tasks, so it cannot get stuck.</summary>
+internal sealed class VolumeUsers(StateSnapshot state)
+{
+    private ILookup<(string Name, NodeId? Node), ServiceTask> Tasks => field ??= (
+        from service in state.Services.Values
+        where state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
+        from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
+        where VolumeMounts.NeedsVolumes(task)
+        from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
+        select (Name: name, User: task)).ToLookup(use => (use.Name, use.User.NodeId), use => use.User);
+
+    /// <summary>Tasks that use the copy, or wait for it.</summary>
+    public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
+        ? Tasks[(volume.Name, volume.NodeId)].Concat(Tasks[(volume.Name, null)].Where(
+            task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot)
+                || state.SpecOf(task).Mode.IsPerNode)))
+        : [];
+
+    /// <summary>The node's complete inventory lacks a volume that it once had, or shows it as superseded.</summary>
+    public bool IsMissing(Volume volume) => volume.IsCreated
+        && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
+        && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes
+        && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
+
+    /// <summary>A scheduled job needs its volumes between its runs too.</summary>
+    private static IEnumerable<ServiceTask> NextRunOf(Service service) =>
+        ServiceOptions.Schedule.IsSet(service.Spec)
+            ? Enumerable.Range(1, (int)Math.Max(1, service.Spec.Mode.TotalCompletions)).Select(slot => new ServiceTask
+            {
+                Id = default, ServiceId = service.Id, Revision = service.TemplateRevision, Slot = slot,
+            })
+            : [];
+}

@@ -1,0 +1,99 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Templates;
+using Orchestrator.Core.Templating;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// Holds back a single writer (<see cref="WritableMounts"/>) while a predecessor may run on a
+/// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping
+/// source (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all
+/// namespaces, so a predecessor may belong to another one.
+/// </summary>
+internal sealed class WriterGate
+{
+    private readonly StateSnapshot _state;
+    private readonly ILookup<TaskSlot, ServiceTask> _started;
+    private readonly ILookup<string, ServiceTask> _removedBySource;
+    private readonly HashSet<string> _sharedSources;
+
+    /// <param name="tasks">all tasks of one service</param>
+    public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
+    {
+        _state = state;
+        _started = tasks.Where(MayRun).ToLookup(task => task.Place);
+        var wanted = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
+        var slots = wanted.Select(task => task.Place).ToHashSet();
+        _removedBySource = tasks.Where(task => !slots.Contains(task.Place))
+            .Concat(TasksOfRemovedServices(state.Unscoped))
+            .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
+            .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
+        _sharedSources = _removedBySource.Count == 0
+            ? []
+            : [.. wanted.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
+    }
+
+    /// <summary>
+    /// With a possible predecessor, the decision waits until the task is prepared. Only then are its node and sources
+    /// known, and a lost node may return in the meantime.
+    /// </summary>
+    public bool Holds(ServiceTask task) => (_started.Contains(task.Place) || _removedBySource.Count > 0)
+        && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task) || PredecessorOf(task) is not null);
+
+    /// <returns>null when none runs on a reachable node</returns>
+    public ServiceTask? PredecessorOf(ServiceTask task) => _started[task.Place]
+        .Concat(
+            from source in SourcesOf(task)
+            from writers in _removedBySource
+            where MountSources.Overlap(source, writers.Key)
+            from old in writers
+            where Conflicts(task, old, _sharedSources.Contains(source) || _sharedSources.Contains(writers.Key))
+            select old)
+        .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayRunOn(_state, old));
+
+    /// <summary>
+    /// A service that already runs other writers of the source need not wait for one more, and a global service has
+    /// one writer per node. Without these exceptions one hung engine would block such a service on all nodes.
+    /// </summary>
+    private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared) => old.ServiceId == task.ServiceId
+        ? !isShared
+        : (old.NodeId ?? old.OnlyNode) == task.NodeId || (!isShared && (old.OnlyNode is null || task.OnlyNode is null));
+
+    /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
+    private static bool MayRun(ServiceTask task) => task.Desired > TaskState.Ready && !task.Status.State.IsTerminal();
+
+    private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
+        state.ByService.Count == state.Services.Count
+            ? []
+            : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
+                .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
+
+    /// <summary>A volume that binds a directory has two sources: its name in the engine, and the path.</summary>
+    private IEnumerable<string> SourcesOf(ServiceTask task)
+    {
+        var spec = _state.SpecOf(task);
+        foreach (var mount in WritableMounts.Of(spec.Template))
+        {
+            var source = MountSources.Normalize(Expand(mount.Source, task));
+            yield return mount.Type == MountType.Volume ? EngineNames.Of(spec.Namespace, source) : source;
+            if (VolumeDrivers.BoundPath(mount.Volume?.Driver) is { } path)
+                yield return MountSources.Normalize(Expand(path, task));
+        }
+    }
+
+    private string Expand(string source, ServiceTask task)
+    {
+        if (!source.Contains("{{", StringComparison.Ordinal) || task.NodeId is not { } id
+            || _state.Node(id) is not { } node)
+            return source;
+        try
+        {
+            return TemplateExpander.Expand(source, TemplateContext.Of(task, _state.SpecOf(task), node));
+        }
+        catch (TemplateException)
+        {
+            return source; // the node rejects this task
+        }
+    }
+}

@@ -1,0 +1,30 @@
+namespace Orchestrator.Core.Access;
+
+/// <summary>A verb on a kind of resource. Every route requires exactly one permission.</summary>
+/// <param name="Kind">singular, in lower case: <c>service</c>, <c>join-token</c></param>
+internal sealed record Permission(Verb Verb, string Kind)
+{
+    public static IEnumerable<Permission> Each(Verb verb, params string[] kinds) =>
+        kinds.Select(kind => new Permission(verb, kind));
+
+    public override string ToString() => $"{Verb.ToString().ToLowerInvariant()} {Kind}";
+}
+
+internal enum Verb
+{
+    Read,
+    Create,
+    Update,
+    Delete,
+
+    /// <summary>Evaluate a change without applying it.</summary>
+    Plan,
+
+    Rollback,
+
+    /// <summary>Delete all unused objects of a kind.</summary>
+    Prune,
+
+    /// <summary>Create, change or enter a service that has a kind of access to its host.</summary>
+    Use,
+}

@@ -1,0 +1,47 @@
+using System.Net.Http.Headers;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>
+/// How a registry wants to be asked: <c>Bearer realm="https://…",service="…",scope="…"</c>, or <c>Basic</c>.
+/// </summary>
+/// <param name="Realm">where tokens are given; null for Basic</param>
+internal sealed record Challenge(Uri? Realm, string Service, string Scope)
+{
+    /// <returns>null: nothing of it is understood</returns>
+    public static Challenge? Read(IEnumerable<AuthenticationHeaderValue> headers)
+    {
+        var offers = headers.ToArray();
+        foreach (var offer in offers.Where(offer => Is(offer, "Bearer")))
+        {
+            var parts = Parts(offer.Parameter ?? "");
+            if (Uri.TryCreate(parts.GetValueOrDefault("realm"), UriKind.Absolute, out var realm))
+                return new Challenge(
+                    realm, parts.GetValueOrDefault("service", ""), parts.GetValueOrDefault("scope", ""));
+        }
+        return offers.Any(offer => Is(offer, "Basic")) ? new Challenge(null, "", "") : null;
+    }
+
+    private static bool Is(AuthenticationHeaderValue offer, string scheme) =>
+        offer.Scheme.Equals(scheme, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Pairs with commas between them; values in quotes may hold commas themselves.</summary>
+    private static Dictionary<string, string> Parts(string text)
+    {
+        var parts = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        for (var at = 0; at < text.Length;)
+        {
+            var sign = text.IndexOf('=', at);
+            if (sign < 0)
+                break;
+            var name = text[at..sign].Trim(' ', ',');
+            var isQuoted = sign + 1 < text.Length && text[sign + 1] == '"';
+            var start = isQuoted ? sign + 2 : sign + 1;
+            var end = text.IndexOf(isQuoted ? '"' : ',', Math.Min(start, text.Length));
+            end = end < 0 ? text.Length : end;
+            parts[name] = text[Math.Min(start, end)..end];
+            at = end + 1;
+        }
+        return parts;
+    }
+}

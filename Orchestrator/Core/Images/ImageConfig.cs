@@ -1,0 +1,45 @@
+using System.Text.Json;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>An image's configuration. It lists the digests of the layers, so it determines the whole image.</summary>
+/// <param name="Layers">digests of the uncompressed layers, lowest first</param>
+public sealed record ImageConfig(ReadOnlyMemory<byte> Bytes, ImagePlatform Platform, ImmutableArray<string> Layers)
+{
+    public const int MaxBytes = 8 * 1024 * 1024;
+
+    /// <summary>Twice as many as an engine can mount.</summary>
+    public const int MaxLayers = 256;
+
+    public string Digest => PushedReference.DigestOf(Bytes.Span);
+
+    /// <exception cref="InvalidDataException">the bytes are not an image configuration</exception>
+    public static ImageConfig Parse(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(bytes);
+            var root = json.RootElement;
+            ImmutableArray<string> layers = root.GetProperty("rootfs").TryGetProperty("diff_ids", out var ids)
+                && ids.ValueKind != JsonValueKind.Null
+                ? [.. ids.EnumerateArray().Select(id => id.GetString() ?? "")]
+                : [];
+            if (layers.Length > MaxLayers || !layers.All(ImageName.IsDigest))
+                throw new InvalidDataException($"an image must list at most {MaxLayers} layers, each by its digest");
+            return new ImageConfig(
+                bytes, new ImagePlatform(Word(root, "architecture"), Word(root, "os"), Word(root, "variant")), layers);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            throw new InvalidDataException($"the image's configuration is not valid: {e.Message}", e);
+        }
+    }
+
+    private static string Word(JsonElement root, string key)
+    {
+        var word = root.TryGetProperty(key, out var value) ? value.GetString() ?? "" : "";
+        return word.Length <= 32 && word.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-')
+            ? word
+            : throw new InvalidDataException($"the image's {key} is not valid");
+    }
+}

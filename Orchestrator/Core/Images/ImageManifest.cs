@@ -1,0 +1,73 @@
+using System.Text.Json;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>What matters of a manifest, or of a list of them: which platforms it is for. Pure.</summary>
+/// <param name="Platforms">those that it names itself</param>
+/// <param name="Config">digest of the blob that names the platform of a single image; empty for a list</param>
+internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatform> Platforms, string Config)
+{
+    /// <summary>Docker's and OCI's, for one platform and for several.</summary>
+    public static readonly ImmutableArray<string> Types =
+    [
+        "application/vnd.docker.distribution.manifest.v2+json",
+        "application/vnd.docker.distribution.manifest.list.v2+json",
+        "application/vnd.oci.image.index.v1+json",
+        "application/vnd.oci.image.manifest.v1+json",
+    ];
+
+    /// <summary>Of a list: the digest of its first Linux image, or empty.</summary>
+    public string FirstImage { get; private init; } = "";
+
+    /// <param name="contentType">as the registry calls it; it wins over what the manifest says of itself</param>
+    /// <exception cref="JsonException">it is none</exception>
+    public static ImageManifest Read(ReadOnlyMemory<byte> json, string? contentType)
+    {
+        using var document = JsonDocument.Parse(json);
+        var root = Object(document.RootElement);
+        var type = Types.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
+        if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
+            return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsMeant).Distinct()], "")
+            {
+                FirstImage = list.EnumerateArray().Where(entry => PlatformOf(entry).Os == "linux")
+                    .Select(entry => Text(entry, "digest")).FirstOrDefault(digest => ImageName.IsDigest(digest), ""),
+            };
+        var config = root.TryGetProperty("config", out var blob) ? Text(Object(blob), "digest") : "";
+        return ImageName.IsDigest(config)
+            ? new ImageManifest(type, [], config)
+            : throw new JsonException("expected a version 2 manifest or a manifest list");
+    }
+
+    /// <summary>The blob that <see cref="Config"/> names.</summary>
+    public static ImmutableArray<ImagePlatform> ReadConfig(ReadOnlyMemory<byte> json)
+    {
+        using var document = JsonDocument.Parse(json);
+        return new[] { Platform(Object(document.RootElement)) }.Where(IsMeant).ToImmutableArray();
+    }
+
+    /// <summary>The paths of the <c>VOLUME</c> instructions in the blob that <see cref="Config"/> names.</summary>
+    public static ImmutableArray<string> ReadVolumes(ReadOnlyMemory<byte> json)
+    {
+        using var document = JsonDocument.Parse(json);
+        return Object(document.RootElement).TryGetProperty("config", out var config)
+            && Object(config).TryGetProperty("Volumes", out var volumes) && volumes.ValueKind == JsonValueKind.Object
+                ? [.. volumes.EnumerateObject().Select(volume => volume.Name)]
+                : [];
+    }
+
+    private static ImagePlatform PlatformOf(JsonElement entry) =>
+        Object(entry).TryGetProperty("platform", out var platform) ? Platform(Object(platform)) : default;
+
+    private static ImagePlatform Platform(JsonElement part) =>
+        new(Text(part, "architecture"), Text(part, "os"), Text(part, "variant"));
+
+    /// <summary>Lists hold more than images: what was built how is of the platform <c>unknown</c>.</summary>
+    private static bool IsMeant(ImagePlatform platform) =>
+        platform.Os is { Length: > 0 } and not "unknown" && platform.Architecture is { Length: > 0 } and not "unknown";
+
+    private static JsonElement Object(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Object ? value : throw new JsonException("expected a JSON object");
+
+    private static string Text(JsonElement part, string name) =>
+        part.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
+}

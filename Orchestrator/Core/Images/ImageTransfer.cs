@@ -1,0 +1,148 @@
+using System.Buffers.Binary;
+using System.Formats.Tar;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>
+/// An image on its way to a node: the configuration, the number of lowest layers that are omitted, and the other
+/// layers. Numbers have 8 bytes, big-endian, and the configuration and each layer follow their length. The format has
+/// no paths or tags, so a sender cannot choose what the receiving engine writes or overwrites.
+/// </summary>
+public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
+{
+    private const int ChunkBytes = 64 * 1024;
+    private const int TarBlock = 512;
+    private const long MaxLayerBytes = 1L << 40;
+
+    public static long LengthOf(ArchivedImage image, int omitted) =>
+        (2 * sizeof(long)) + image.Config.Bytes.Length
+        + image.Layers.Skip(omitted).Sum(layer => sizeof(long) + layer.Length);
+
+    /// <summary>Each chunk is valid until the next one is read. Transfers of one image may run together.</summary>
+    public static IEnumerable<ReadOnlyMemory<byte>> Encode(Stream archive, ArchivedImage image, int omitted)
+    {
+        yield return Number(image.Config.Bytes.Length);
+        yield return image.Config.Bytes;
+        yield return Number(omitted);
+        var buffer = new byte[ChunkBytes];
+        foreach (var layer in image.Layers.Skip(omitted))
+        {
+            yield return Number(layer.Length);
+            for (long done = 0; done < layer.Length; done += ChunkBytes)
+            {
+                var count = (int)Math.Min(ChunkBytes, layer.Length - done);
+                lock (image)
+                {
+                    archive.Position = layer.Offset + done;
+                    archive.ReadExactly(buffer, 0, count);
+                }
+                yield return buffer.AsMemory(0, count);
+            }
+        }
+    }
+
+    /// <summary>Reads everything before the layers.</summary>
+    /// <exception cref="InvalidDataException">the input is not a transfer</exception>
+    /// <exception cref="IOException">the input ends early</exception>
+    public static async Task<ImageTransfer> BeginAsync(Stream input, CancellationToken ct)
+    {
+        var bytes = new byte[await ReadNumberAsync(input, ImageConfig.MaxBytes, ct)];
+        await input.ReadExactlyAsync(bytes, ct);
+        var config = ImageConfig.Parse(bytes);
+        return new ImageTransfer(config, (int)await ReadNumberAsync(input, config.Layers.Length, ct));
+    }
+
+    /// <summary>
+    /// Converts the rest of the input into an archive for <c>docker load</c>. The manifest comes last, so an engine
+    /// cannot load a prefix of the archive.
+    /// </summary>
+    /// <param name="tag">a valid image reference, which needs no escaping in JSON</param>
+    /// <param name="blobs">
+    /// null for Docker's format. For an OCI archive, the blobs of the omitted layers; the received ones are appended.
+    /// </param>
+    /// <param name="reserve">called with the length of each layer before it is written</param>
+    /// <param name="progressed">called after each chunk</param>
+    public async Task WriteArchiveAsync(
+        Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action progressed,
+        CancellationToken ct)
+    {
+        using var hash = blobs is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var buffer = new byte[ChunkBytes];
+        for (var layer = OmittedLayers; layer < Config.Layers.Length; layer++)
+        {
+            var length = await ReadNumberAsync(input, MaxLayerBytes, ct);
+            reserve(length);
+            var mediaType = OciLayout.MediaTypeOf([]);
+            // The digest is not known yet. containerd stores each file by its content, whatever its name.
+            await output.WriteAsync(FileHeader($"{layer}.tar", length), ct);
+            for (var left = length; left > 0; left -= ChunkBytes)
+            {
+                var chunk = buffer.AsMemory(0, (int)Math.Min(ChunkBytes, left));
+                await input.ReadExactlyAsync(chunk, ct);
+                if (left == length)
+                    mediaType = OciLayout.MediaTypeOf(chunk.Span);
+                hash?.AppendData(chunk.Span);
+                await output.WriteAsync(chunk, ct);
+                progressed();
+            }
+            await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct);
+            blobs?.Add(new LayerBlob(
+                Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(hash!.GetHashAndReset())}",
+                length));
+        }
+        var documents = blobs is null ? DockerDocuments(tag) : OciLayout.Documents(Config, blobs, tag);
+        await using var tar = new TarWriter(output, leaveOpen: true);
+        foreach (var (name, content) in documents)
+            await WriteFileAsync(tar, name, content, ct);
+    }
+
+    private (string Name, byte[] Content)[] DockerDocuments(string tag)
+    {
+        var layers = string.Join(',', Config.Layers.Select((_, layer) => $"\"{layer}.tar\""));
+        var manifest = $$"""[{"Config":"config.json","RepoTags":["{{tag}}"],"Layers":[{{layers}}]}]""";
+        return [("config.json", Config.Bytes.ToArray()), ("manifest.json", Encoding.UTF8.GetBytes(manifest))];
+    }
+
+    private static async Task WriteFileAsync(TarWriter tar, string name, byte[] content, CancellationToken ct)
+    {
+        using var data = new MemoryStream(content);
+        await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = data }, ct);
+    }
+
+    /// <summary>
+    /// <see cref="TarWriter"/> cannot stream a file without seeking. The size is binary, as in GNU tar, because octal
+    /// digits end at 8 GiB.
+    /// </summary>
+    private static byte[] FileHeader(string name, long length)
+    {
+        var header = new byte[TarBlock];
+        Encoding.ASCII.GetBytes(name, header);
+        "0000644"u8.CopyTo(header.AsSpan(100));
+        header[124] = 0x80;
+        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(128), length);
+        "        0"u8.CopyTo(header.AsSpan(148)); // the checksum counts as spaces; then the type of a regular file
+        "ustar  "u8.CopyTo(header.AsSpan(257));
+        var checksum = Convert.ToString(header.Sum(value => value), 8).PadLeft(6, '0');
+        Encoding.ASCII.GetBytes(checksum + '\0', header.AsSpan(148));
+        return header;
+    }
+
+    private static byte[] Number(long value)
+    {
+        var bytes = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, value);
+        return bytes;
+    }
+
+    private static async Task<long> ReadNumberAsync(Stream input, long max, CancellationToken ct)
+    {
+        var bytes = new byte[sizeof(long)];
+        await input.ReadExactlyAsync(bytes, ct);
+        var value = BinaryPrimitives.ReadInt64BigEndian(bytes);
+        return value >= 0 && value <= max
+            ? value
+            : throw new InvalidDataException($"the image data is malformed: {value} is not between 0 and {max}");
+    }
+}

@@ -1,0 +1,139 @@
+using System.Collections.Concurrent;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Text.Json;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>
+/// Asks registries what they have, as the engine would, without one.
+/// </summary>
+/// <param name="network">made when a registry is asked for the first time</param>
+/// <param name="insecure">all others are spoken to with TLS only</param>
+public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureRegistries insecure, TimeProvider time)
+    : IDisposable
+{
+    private const int MaxResolved = 256;
+
+    /// <summary>For all questions together: somebody waits at a command line.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(5);
+
+    private readonly Lazy<HttpMessageInvoker> _http = new(() => new HttpMessageInvoker(network()));
+
+    /// <summary>The manifests that <see cref="FindAsync"/> has read, by <see cref="KeyOf"/>.</summary>
+    private readonly ConcurrentDictionary<string, ImageManifest> _resolved = new(StringComparer.Ordinal);
+
+    public RegistryClient(InsecureRegistries insecure, TimeProvider time)
+        : this(() => OpenNetwork(insecure), insecure, time)
+    {
+    }
+
+    /// <param name="credentials">null: as anybody</param>
+    /// <exception cref="RegistryException">it does not answer, refuses, or has no such image</exception>
+    public Task<RegistryImage> FindAsync(ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
+        GuardAsync(image.Registry, async limited =>
+        {
+            var talk = new RegistryTalk(_http.Value, insecure, image.Registry, credentials);
+            var answer = await talk.GetAsync($"{image.Path}/manifests/{image.Reference}", ImageManifest.Types, limited);
+            var manifest = ImageManifest.Read(answer.Body, answer.Type);
+            var digest = image.Digest.Length > 0 ? image.Digest : DigestOf(answer.Body, "sha256");
+            if (DigestOf(answer.Body, digest[..digest.IndexOf(':')]) != digest)
+                throw new RegistryException(
+                    0, $"the registry {image.Registry} sent content that does not match {digest}");
+            var platforms = manifest.Platforms;
+            if (manifest.Config.Length > 0)
+            {
+                var config = await talk.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
+                platforms = ImageManifest.ReadConfig(config.Body);
+            }
+            if (_resolved.Count >= MaxResolved)
+                _resolved.Clear();
+            _resolved[KeyOf(image, digest)] = manifest with { Platforms = [] };
+            return new RegistryImage(manifest.MediaType, digest, answer.Body.Length) { Platforms = platforms };
+        }, ct);
+
+    /// <summary>
+    /// The paths of the image's <c>VOLUME</c> instructions. Empty unless <see cref="FindAsync"/> has resolved the
+    /// digest, so that a client that avoids registries causes no request.
+    /// </summary>
+    /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>
+    public Task<ImmutableArray<string>> FindVolumesAsync(
+        ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
+        GuardAsync(image.Registry, async limited =>
+        {
+            if (!_resolved.TryGetValue(KeyOf(image, image.Digest), out var manifest))
+                return [];
+            var talk = new RegistryTalk(_http.Value, insecure, image.Registry, credentials);
+            if (manifest.FirstImage is { Length: > 0 } digest)
+            {
+                var answer = await talk.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.Types, limited);
+                manifest = ImageManifest.Read(answer.Body, answer.Type);
+            }
+            if (manifest.Config.Length == 0)
+                return [];
+            var config = await talk.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
+            return ImageManifest.ReadVolumes(config.Body);
+        }, ct);
+
+    /// <summary>Whether the registry takes the credentials.</summary>
+    /// <exception cref="RegistryException">it does not, or does not answer</exception>
+    public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
+        GuardAsync(registry, async limited =>
+        {
+            var talk = new RegistryTalk(_http.Value, insecure, registry, credentials);
+            return await talk.GetAsync("", [], limited);
+        }, ct);
+
+    public void Dispose()
+    {
+        if (_http.IsValueCreated)
+            _http.Value.Dispose();
+    }
+
+    private async Task<T> GuardAsync<T>(string registry, Func<CancellationToken, Task<T>> ask, CancellationToken ct)
+    {
+        using var limit = new CancellationTokenSource(Patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            return await ask(either.Token);
+        }
+        catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
+        {
+            throw new RegistryException(0, $"the registry {registry} did not respond in time", e);
+        }
+        catch (HttpRequestException e)
+        {
+            throw new RegistryException(0, $"the request to the registry {registry} failed: {Innermost(e).Message}", e);
+        }
+        catch (Exception e) when (e is JsonException or IOException or InvalidOperationException)
+        {
+            throw new RegistryException(0, $"the registry {registry} sent an invalid response: {e.Message}", e);
+        }
+    }
+
+    private static string KeyOf(ImageName image, string digest) => $"{image.Registry}/{image.Path}@{digest}";
+
+    private static Exception Innermost(Exception e) => e.InnerException is { } inner ? Innermost(inner) : e;
+
+    private static string DigestOf(ReadOnlyMemory<byte> content, string algorithm)
+    {
+        var hash = algorithm == "sha512" ? SHA512.HashData(content.Span) : SHA256.HashData(content.Span);
+        return $"{algorithm}:{Convert.ToHexStringLower(hash)}";
+    }
+
+    internal static SocketsHttpHandler OpenNetwork(InsecureRegistries insecure) => new()
+    {
+        Proxy = new OutsideProxy(HttpClient.DefaultProxy),
+        ConnectTimeout = ConnectPatience,
+        MaxAutomaticRedirections = 5,
+        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
+        SslOptions = new SslClientAuthenticationOptions
+        {
+            RemoteCertificateValidationCallback = (stream, _, _, errors) => errors == SslPolicyErrors.None
+                || (stream is SslStream { TargetHostName: var host } && insecure.Has(host)),
+        },
+    };
+}

@@ -1,0 +1,170 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>The body of an answer, and what the registry calls it.</summary>
+internal sealed record RegistryAnswer(ReadOnlyMemory<byte> Body, string? Type);
+
+/// <summary>
+/// Some questions to one registry. It says first what it wants to see, and is asked again with that.
+/// </summary>
+internal sealed class RegistryTalk(
+    HttpMessageInvoker http, InsecureRegistries insecure, string registry, RegistryCredentials? credentials)
+{
+    /// <summary>Where the registry itself is, that images of docker.io come from.</summary>
+    private const string DockerHubHost = "registry-1.docker.io";
+
+    /// <summary>Bytes, of a manifest, a configuration or a token; docker's own limit for manifests.</summary>
+    private const int MaxBody = 4 * 1024 * 1024;
+
+    private const int LongestReason = 300;
+
+    /// <summary>Some registries refuse clients that do not identify themselves.</summary>
+    private static readonly ProductInfoHeaderValue UserAgent =
+        new("swarmnet", typeof(RegistryTalk).Assembly.GetName().Version?.ToString(3));
+
+    private Uri? _base;
+    private AuthenticationHeaderValue? _shown = credentials?.RegistryToken is { Length: > 0 } token
+        ? new AuthenticationHeaderValue("Bearer", token)
+        : null;
+
+    /// <param name="path">below <c>/v2/</c></param>
+    public async Task<RegistryAnswer> GetAsync(string path, ImmutableArray<string> types, CancellationToken ct)
+    {
+        for (var mayAsk = true; ; mayAsk = false)
+        {
+            using var response = await SendAsync(path, types, ct);
+            if (response.StatusCode != HttpStatusCode.Unauthorized || !mayAsk
+                || Challenge.Read(response.Headers.WwwAuthenticate) is not { } challenge
+                || (challenge.Realm is null && string.IsNullOrEmpty(credentials?.User)))
+                return response.IsSuccessStatusCode
+                    ? new RegistryAnswer(await ReadAsync(response, ct), response.Content.Headers.ContentType?.MediaType)
+                    : throw await RefusalAsync(response, ct);
+            _shown = challenge.Realm is null
+                ? new AuthenticationHeaderValue("Basic", credentials!.Basic)
+                : new AuthenticationHeaderValue("Bearer", await TokenAsync(challenge, challenge.Realm, ct));
+        }
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(string path, ImmutableArray<string> types, CancellationToken ct)
+    {
+        var host = registry == ImageName.DockerHub ? DockerHubHost : registry;
+        if (_base is null)
+        {
+            var address = new Uri($"https://{host}/v2/");
+            try
+            {
+                var response = await http.SendAsync(Request(new Uri(address, path), types), ct);
+                _base = address;
+                return response;
+            }
+            catch (HttpRequestException e) when (insecure.Has(address.Host)
+                && e.HttpRequestError is HttpRequestError.SecureConnectionError or HttpRequestError.ConnectionError)
+            {
+                _base = new Uri($"http://{host}/v2/");
+            }
+        }
+        return await http.SendAsync(Request(new Uri(_base, path), types), ct);
+    }
+
+    private HttpRequestMessage Request(Uri address, ImmutableArray<string> types)
+    {
+        var request = new HttpRequestMessage(HttpMethod.Get, address);
+        foreach (var type in types)
+            request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue(type));
+        request.Headers.Authorization = _shown;
+        request.Headers.UserAgent.Add(UserAgent);
+        return request;
+    }
+
+    private async Task<string> TokenAsync(Challenge challenge, Uri realm, CancellationToken ct)
+    {
+        if (realm.Scheme != Uri.UriSchemeHttps && !insecure.Has(realm.Host))
+            throw new RegistryException(0, $"the registry {registry} uses {realm.GetLeftPart(UriPartial.Path)} as its "
+                + "token server: credentials are not sent without TLS");
+        if (realm.IsLoopback && !_base!.IsLoopback)
+            throw new RegistryException(0, $"the registry {registry} names a token server on this host, which is not "
+                + "allowed for a registry on another host");
+        using var request = TokenRequest(challenge, realm);
+        request.Headers.UserAgent.Add(UserAgent);
+        using var response = await http.SendAsync(request, ct);
+        if (!response.IsSuccessStatusCode)
+            throw await RefusalAsync(response, ct);
+        using var json = JsonDocument.Parse(await ReadAsync(response, ct));
+        foreach (var name in (string[])["token", "access_token"])
+            if (json.RootElement.TryGetProperty(name, out var token) && token.GetString() is { Length: > 0 } text)
+                return text;
+        throw new JsonException("the token response contains no token");
+    }
+
+    private HttpRequestMessage TokenRequest(Challenge challenge, Uri realm)
+    {
+        var asked = new List<KeyValuePair<string, string>>();
+        if (challenge.Service.Length > 0)
+            asked.Add(new("service", challenge.Service));
+        if (challenge.Scope.Length > 0)
+            asked.Add(new("scope", challenge.Scope));
+        if (credentials?.IdentityToken is { Length: > 0 } identity)
+        {
+            asked.Add(new("grant_type", "refresh_token"));
+            asked.Add(new("refresh_token", identity));
+            asked.Add(new("client_id", "swarmnet"));
+            return new HttpRequestMessage(HttpMethod.Post, realm) { Content = new FormUrlEncodedContent(asked) };
+        }
+        var query = string.Join('&', asked.Select(pair => $"{pair.Key}={Uri.EscapeDataString(pair.Value)}"));
+        var request = new HttpRequestMessage(
+            HttpMethod.Get, new UriBuilder(realm) { Query = $"{realm.Query.TrimStart('?')}&{query}".Trim('&') }.Uri);
+        if (!string.IsNullOrEmpty(credentials?.User))
+            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", credentials.Basic);
+        return request;
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadAsync(HttpResponseMessage response, CancellationToken ct)
+    {
+        await using var stream = await response.Content.ReadAsStreamAsync(ct);
+        using var body = new MemoryStream();
+        var buffer = new byte[16 * 1024];
+        while (await stream.ReadAsync(buffer, ct) is var count and > 0)
+        {
+            if (body.Length + count > MaxBody)
+                throw new IOException($"the response is larger than {MaxBody >> 20} MiB");
+            body.Write(buffer, 0, count);
+        }
+        return body.GetBuffer().AsMemory(0, (int)body.Length);
+    }
+
+    private async Task<RegistryException> RefusalAsync(HttpResponseMessage response, CancellationToken ct)
+    {
+        var status = (int)response.StatusCode;
+        var reason = status switch
+        {
+            401 when credentials is null or { IsEmpty: true } => "authentication required",
+            401 => "invalid credentials, or no access to this repository",
+            429 => "too many requests",
+            _ => ReasonOf(await ReadAsync(response, ct)) ?? $"HTTP status {status}",
+        };
+        return new RegistryException(status, $"the registry {registry} refused the request: {reason}");
+    }
+
+    /// <summary><c>{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}</c></summary>
+    private static string? ReasonOf(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(body);
+            var text = json.RootElement.GetProperty("errors")[0].GetProperty("message").GetString() ?? "";
+            var plain = new StringBuilder(text.Length);
+            foreach (var c in text.Take(LongestReason))
+                plain.Append(char.IsControl(c) ? ' ' : c);
+            return plain.Length == 0 ? null : plain.ToString();
+        }
+        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException
+            or IndexOutOfRangeException)
+        {
+            return null;
+        }
+    }
+}

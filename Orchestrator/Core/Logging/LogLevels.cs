@@ -1,0 +1,103 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+
+namespace Orchestrator.Core.Logging;
+
+/// <summary>How much the daemon writes to its log, in all and by area. May be changed while it runs.</summary>
+public sealed class LogLevels
+{
+    public const string Usual = "info";
+
+    /// <summary>The web server below all of them.</summary>
+    private const string Http = "http";
+
+    private static readonly ImmutableArray<string> Areas =
+    [
+        "agents", "api", "consensus", "dispatching", "hosting", Http, "managers", "networking", "orchestration",
+        "plugins", "runtime",
+    ];
+
+    /// <summary>The area <c>hosting</c> also covers these categories.</summary>
+    private static readonly ImmutableArray<string> HostingModules =
+        ["Configuration", "Diagnostics", "Infrastructure", "NodeMembership", "Recovery", "Roles", "WebUi"];
+
+    private static readonly ImmutableArray<KeyValuePair<string, LogLevel>> Words =
+    [
+        new("trace", LogLevel.Trace), new("debug", LogLevel.Debug), new(Usual, LogLevel.Information),
+        new("warning", LogLevel.Warning), new("error", LogLevel.Error),
+    ];
+
+    private volatile Choice _choice;
+
+    /// <inheritdoc cref="Set"/>
+    public LogLevels(string text = Usual) => _choice = Read(text);
+
+    /// <param name="text">a level for all, levels of areas, or both: <c>warning,agents=debug</c>; what it does not name
+    /// is as usual</param>
+    /// <exception cref="FormatException">no level, or no area, has that name</exception>
+    public void Set(string text) => _choice = Read(text);
+
+    /// <summary>As <see cref="Set"/> takes it.</summary>
+    public override string ToString() => string.Join(',', _choice.ByArea
+        .Select(area => $"{area.Key}={WordOf(area.Value)}").Prepend(WordOf(_choice.All)));
+
+    public bool Allows(string? category, LogLevel level)
+    {
+        var choice = _choice;
+        var area = AreaOf(category);
+        if (!choice.ByArea.IsEmpty && choice.ByArea.TryGetValue(area, out var own))
+            return level >= own;
+        // It says of each request what only its author needs to know.
+        return level >= choice.All && (area != Http || level >= LogLevel.Warning);
+    }
+
+    private static string AreaOf(string? category)
+    {
+        if (category is null || !category.StartsWith(LogCategories.Prefix, StringComparison.Ordinal))
+            return category?.StartsWith("Microsoft.", StringComparison.Ordinal) == true ? Http : "";
+        var room = category.AsSpan(LogCategories.Prefix.Length);
+        var end = room.IndexOf('.');
+        room = end < 0 ? room : room[..end];
+        foreach (var area in Areas)
+            if (room.Equals(area, StringComparison.OrdinalIgnoreCase))
+                return area;
+        foreach (var module in HostingModules)
+            if (room.SequenceEqual(module))
+                return "hosting";
+        return "";
+    }
+
+    private static Choice Read(string text)
+    {
+        var choice = new Choice(LogLevel.Information, ImmutableSortedDictionary<string, LogLevel>.Empty);
+        foreach (var part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+            choice = part.Split('=', 2, StringSplitOptions.TrimEntries) is [var area, var level]
+                ? choice with { ByArea = choice.ByArea.SetItem(KnownArea(area), LevelOf(level)) }
+                : choice with { All = LevelOf(part) };
+        return choice;
+    }
+
+    private static string KnownArea(string text) =>
+        Areas.Contains(text.ToLower(CultureInfo.InvariantCulture))
+            ? text.ToLower(CultureInfo.InvariantCulture)
+            : throw new FormatException($"unknown log area '{text}': use one of {string.Join(", ", Areas)}");
+
+    private static LogLevel LevelOf(string text)
+    {
+        var word = text.ToLower(CultureInfo.InvariantCulture) switch
+        {
+            "information" => Usual,
+            "warn" => "warning",
+            var other => other,
+        };
+        foreach (var known in Words)
+            if (known.Key == word)
+                return known.Value;
+        throw new FormatException(
+            $"'{text}' is not a valid log level: use one of {string.Join(", ", Words.Select(known => known.Key))}");
+    }
+
+    private static string WordOf(LogLevel level) => Words.First(known => known.Value == level).Key;
+
+    private sealed record Choice(LogLevel All, ImmutableSortedDictionary<string, LogLevel> ByArea);
+}

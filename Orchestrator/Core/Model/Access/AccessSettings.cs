@@ -1,0 +1,33 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The keys and policy for remote access: one row, created when it is first needed.</summary>
+[MessagePackObject]
+public sealed record AccessSettings : IStoreObject
+{
+    public const string OnlyKey = "access";
+
+    [Key(0)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>PEM. Separate from the nodes' CA, so no certificate of one passes for the other.</summary>
+    [Key(1)] public required string CaCertificate { get; init; }
+
+    /// <summary>PEM (PKCS 8). A secret.</summary>
+    [Key(2)] public required string CaKey { get; init; }
+
+    /// <summary>HMAC key for the tokens and cookies that managers issue without storing them. A secret.</summary>
+    [Key(3)] public ReadOnlyMemory<byte> SigningKey { get; init; }
+
+    /// <summary><c>host:port</c> under which clients reach the API; empty for the managers' own addresses.</summary>
+    [Key(4)] public ImmutableArray<string> Addresses { get; init; } = [];
+
+    /// <summary>Registries or repository prefixes that images may come from; empty allows all.</summary>
+    [Key(5)] public ImmutableArray<string> AllowedRegistries { get; init; } = [];
+
+    public string Key => OnlyKey;
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}

@@ -1,0 +1,40 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>A namespace. <see cref="Namespaces.Default"/> always exists, and has a row only once it has settings.
+/// </summary>
+[MessagePackObject]
+public sealed record ClusterNamespace : IStoreObject
+{
+    [Key(0)] public required string Name { get; init; }
+
+    /// <summary>Every write that is charged to the quota updates the row, so concurrent ones conflict.</summary>
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public Quota Quota { get; init; } = new();
+
+    /// <summary>Null if nothing is set.</summary>
+    [Key(3)] public QueueSettings? Queue { get; init; }
+
+    public string Key => Name;
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>Limits on the sum over a namespace's services. Null means unlimited.</summary>
+[MessagePackObject]
+public sealed record Quota
+{
+    [Key(0)] public long? NanoCpus { get; init; }
+
+    [Key(1)] public long? MemoryBytes { get; init; }
+
+    [Key(2)] public long? Tasks { get; init; }
+
+    [Key(3)] public long? Ports { get; init; }
+
+    public bool IsUnlimited => (NanoCpus ?? MemoryBytes ?? Tasks ?? Ports) is null;
+}

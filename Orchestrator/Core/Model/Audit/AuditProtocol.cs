@@ -1,0 +1,72 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>One request in a node's audit log. It holds no body, query or error text, which could quote secrets.
+/// </summary>
+[MessagePackObject]
+public sealed record AuditEntry
+{
+    public const string Ok = "ok";
+    public const string Failed = "failed";
+    public const string Denied = "denied";
+
+    /// <summary>An interactive session, or a backup, restore or move of a volume, began.</summary>
+    public const string Started = "started";
+
+    /// <summary>The client left before the response. The change may have been applied.</summary>
+    public const string Aborted = "aborted";
+
+    /// <summary>Stands for entries that were not recorded; the target has their number.</summary>
+    public const string Dropped = "dropped";
+
+    [Key(0)] public DateTimeOffset Time { get; init; }
+
+    [Key(1)] public string User { get; init; } = "";
+
+    [Key(2)] public string From { get; init; } = "";
+
+    /// <summary>Empty for actions on the whole cluster or a host.</summary>
+    [Key(3)] public string Namespace { get; init; } = "";
+
+    [Key(4)] public string Action { get; init; } = "";
+
+    [Key(5)] public string Target { get; init; } = "";
+
+    [Key(6)] public string Request { get; init; } = "";
+
+    [Key(7)] public string Result { get; init; } = "";
+
+    [Key(8)] public int Status { get; init; }
+}
+
+/// <summary>The agent sends the newest matching <see cref="AuditEntry"/> frames. Empty fields match all.</summary>
+[MessagePackObject]
+public sealed record AuditStreamRequest : StreamRequest
+{
+    public const int MaxLimit = 100_000;
+
+    [Key(0)] public int Limit { get; init; } = 100;
+
+    [Key(1)] public DateTimeOffset? Since { get; init; }
+
+    [Key(2)] public DateTimeOffset? Until { get; init; }
+
+    [Key(3)] public string User { get; init; } = "";
+
+    [Key(4)] public string Namespace { get; init; } = "";
+
+    [Key(5)] public string Result { get; init; } = "";
+
+    /// <summary>Part of the action, target, request or client address, ignoring case.</summary>
+    [Key(6)] public string Text { get; init; } = "";
+
+    public bool Matches(AuditEntry entry) => !(entry.Time < Since) && !(entry.Time > Until)
+        && Is(User, entry.User) && Is(Namespace, entry.Namespace) && Is(Result, entry.Result)
+        && (Mentions(entry.Action) || Mentions(entry.Target) || Mentions(entry.Request) || Mentions(entry.From));
+
+    private static bool Is(string wanted, string value) =>
+        wanted.Length == 0 || wanted.Equals(value, StringComparison.OrdinalIgnoreCase);
+
+    private bool Mentions(string value) => value.Contains(Text, StringComparison.OrdinalIgnoreCase);
+}

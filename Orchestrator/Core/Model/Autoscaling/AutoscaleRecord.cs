@@ -1,0 +1,113 @@
+using MessagePack;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// The replica count of an autoscaled service. It is a row of its own, so that scaling changes neither the service's
+/// version nor its revisions.
+/// </summary>
+[MessagePackObject]
+public sealed record AutoscaleRecord : IStoreObject, INamespaced
+{
+    public const int KeptDecisions = 10;
+
+    [Key(0)] public required ServiceId ServiceId { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public string Namespace { get; init; } = "";
+
+    [Key(3)] public int Replicas { get; init; }
+
+    /// <summary>Oldest first. A decision that keeps the count records that an obstacle has begun or ended.</summary>
+    [Key(4)] public ImmutableArray<ScalingDecision> Decisions { get; init; } = [];
+
+    /// <summary>How long tasks took to start, kept for forecasts while the service has none.</summary>
+    [Key(5)] public TimeSpan? StartTime { get; init; }
+
+    /// <summary>Set when the service is scaled to zero.</summary>
+    [Key(6)] public RememberedPort? Port { get; init; }
+
+    public string Key => ServiceId.Value;
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+[MessagePackObject]
+public sealed record ScalingDecision
+{
+    [Key(0)] public DateTimeOffset At { get; init; }
+
+    [Key(1)] public int From { get; init; }
+
+    [Key(2)] public int To { get; init; }
+
+    /// <summary>The count that <see cref="Cause"/> asks for, before <see cref="Limit"/>.</summary>
+    [Key(3)] public int Desired { get; init; }
+
+    [Key(4)] public ScalingCause Cause { get; init; }
+
+    [Key(5)] public ScalingLimit Limit { get; init; }
+
+    [Key(6)] public ImmutableArray<MetricVerdict> Metrics { get; init; } = [];
+
+    /// <summary>Stored, because every version must derive the same event from a log entry.</summary>
+    [Key(7)] public string Message { get; init; } = "";
+}
+
+/// <summary>What one metric asks for.</summary>
+[MessagePackObject]
+public sealed record MetricVerdict
+{
+    [Key(0)] public AutoscaleMetric Metric { get; init; }
+
+    /// <summary>In the unit of <see cref="Target"/>; null without data.</summary>
+    [Key(1)] public double? Value { get; init; }
+
+    [Key(2)] public double Target { get; init; }
+
+    [Key(3)] public bool IsPercent { get; init; }
+
+    /// <summary>The current count if there is no data.</summary>
+    [Key(4)] public int Replicas { get; init; }
+
+    /// <summary>Why the data is missing or incomplete; empty if it is not.</summary>
+    [Key(5)] public string Problem { get; init; } = "";
+
+    /// <summary>Replicas that should have had a sample.</summary>
+    [Key(6)] public int Missing { get; init; }
+
+    /// <summary>Replicas that are pending or have just started.</summary>
+    [Key(7)] public int Unready { get; init; }
+}
+
+public enum ScalingCause
+{
+    Metrics = 0,
+    Forecast = 1,
+
+    /// <summary>The minimum or the maximum was changed.</summary>
+    Bounds = 2,
+
+    /// <summary>No requests arrive, so the service goes to zero.</summary>
+    Idle = 3,
+
+    /// <summary>A request waits for a service that is at zero.</summary>
+    Request = 4,
+}
+
+public enum ScalingLimit
+{
+    None = 0,
+    Minimum = 1,
+    Maximum = 2,
+    Stabilization = 3,
+    Rate = 4,
+    Disabled = 5,
+    MissingData = 6,
+    Update = 7,
+    Quota = 8,
+}

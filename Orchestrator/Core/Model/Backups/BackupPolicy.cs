@@ -1,0 +1,131 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>Where, when and how a volume, the volumes of a slot template or the cluster state are backed up.</summary>
+[MessagePackObject]
+public sealed record BackupPolicy : IStoreObject, INamespaced
+{
+    public const string SlotTemplate = "{{.Task.Slot}}";
+
+    /// <summary>A plain name, which may contain <see cref="SlotTemplate"/> once. Empty for the cluster state.</summary>
+    [Key(0)] public string Volume { get; init; } = "";
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>Of the volume and the secrets. For the cluster state, only of the secrets.</summary>
+    [Key(2)] public string Namespace { get; init; } = "";
+
+    [Key(3)] public required BackupSettings Settings { get; init; }
+
+    /// <summary>A cron expression; empty for manual backups only.</summary>
+    [Key(4)] public string Schedule { get; init; } = "";
+
+    [Key(5)] public string TimeZone { get; init; } = "";
+
+    /// <summary>When the schedule was set. No backup was due before.</summary>
+    [Key(6)] public DateTimeOffset ScheduleSetAt { get; init; }
+
+    /// <summary>Runs were queued for all scheduled times up to this one.</summary>
+    [Key(7)] public DateTimeOffset ScheduledUntil { get; init; }
+
+    /// <summary>Plain names of the overdue volumes. Each new entry becomes an event.</summary>
+    [Key(8)] public ImmutableArray<string> Overdue { get; init; } = [];
+
+    /// <summary>Encrypts the cluster state. Not a cluster secret, which a namespace's users could mount.</summary>
+    [Key(9)] public string Passphrase { get; init; } = "";
+
+    public bool IsCluster => Volume.Length == 0;
+
+    public string Key => KeyOf(Namespace, Volume);
+
+    public string? UniqueName => null;
+
+    public static string KeyOf(string space, string volume) => volume.Length == 0 ? "cluster" : $"{space}/{volume}";
+
+    /// <param name="pattern">as <see cref="Volume"/></param>
+    public static bool Matches(string pattern, string volume)
+    {
+        if (pattern.Split(SlotTemplate) is not [var prefix, var suffix])
+            return volume == pattern;
+        return volume.Length > prefix.Length + suffix.Length
+            && volume.StartsWith(prefix, StringComparison.Ordinal) && volume.EndsWith(suffix, StringComparison.Ordinal)
+            && volume[prefix.Length..^suffix.Length].All(char.IsAsciiDigit);
+    }
+
+    public bool Covers(string volume) => Matches(Volume, volume);
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+
+    /// <summary>Omits the passphrase.</summary>
+    public override string ToString() => $"backup policy {Key}";
+}
+
+/// <summary>The part of a policy that a run copies, so that a change of the policy does not affect the run.</summary>
+[MessagePackObject]
+public sealed record BackupSettings
+{
+    /// <summary>In <see cref="CommandAccess"/>: the author may enter every task.</summary>
+    public const string AnyAccess = "*";
+
+    [Key(0)] public required BackupRepository Repository { get; init; }
+
+    [Key(1)] public BackupConsistency Consistency { get; init; }
+
+    /// <summary>Writes the dump to standard output. In a restore, it reads the dump from standard input.</summary>
+    [Key(2)] public ImmutableArray<string> Command { get; init; } = [];
+
+    /// <summary>The host permissions and service accounts that a task may have for the command to run in it.</summary>
+    [Key(3)] public ImmutableArray<string> CommandAccess { get; init; } = [];
+
+    [Key(4)] public BackupRetention Retention { get; init; } = new();
+
+    [Key(5)] public TimeSpan MaxDowntime { get; init; }
+}
+
+[MessagePackObject]
+public sealed record BackupRepository
+{
+    /// <summary>An absolute folder, or <c>s3:</c> and a URL.</summary>
+    [Key(0)] public required string Location { get; init; }
+
+    [Key(1)] public required string PasswordSecret { get; init; }
+
+    [Key(2)] public string AccessKeySecret { get; init; } = "";
+
+    [Key(3)] public string SecretKeySecret { get; init; } = "";
+
+    [Key(4)] public string Region { get; init; } = "";
+
+    /// <summary>PEM; empty to trust the host's roots.</summary>
+    [Key(5)] public string CaCertificates { get; init; } = "";
+
+    public bool IsFolder => Location.StartsWith('/');
+
+    public IEnumerable<string> Secrets() =>
+        IsFolder ? [PasswordSecret] : [PasswordSecret, AccessKeySecret, SecretKeySecret];
+}
+
+/// <summary>The counts of restic's <c>--keep-*</c> flags. If all are 0, every snapshot is kept.</summary>
+[MessagePackObject]
+public sealed record BackupRetention
+{
+    [Key(0)] public int Last { get; init; }
+
+    [Key(1)] public int Hourly { get; init; }
+
+    [Key(2)] public int Daily { get; init; }
+
+    [Key(3)] public int Weekly { get; init; }
+
+    [Key(4)] public int Monthly { get; init; }
+
+    public bool KeepsAll => Last + Hourly + Daily + Weekly + Monthly == 0;
+}
+
+public enum BackupConsistency
+{
+    Stop = 0,
+    Command = 1,
+    Live = 2,
+}

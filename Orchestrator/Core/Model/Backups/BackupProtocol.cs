@@ -1,0 +1,169 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// One operation of restic on a node. The manager sends <see cref="ResticInput"/> frames, and the agent sends
+/// <see cref="ResticReport"/> frames, of which the last has the result. The operation ends with its stream.
+/// </summary>
+[MessagePackObject]
+public sealed record ResticStreamRequest : StreamRequest
+{
+    public const int MaxDataBytes = 64 * 1024;
+    public const int MaxFrameBytes = 4 * 1024 * 1024;
+
+    /// <summary>Both sides send a frame at least this often.</summary>
+    public static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Without a frame for this long, the agent stops restic. The manager waits longer.</summary>
+    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(20);
+
+    [Key(0)] public ResticOperation Operation { get; init; }
+
+    /// <summary>An earlier operation of the same run is stopped first. Empty outside of runs.</summary>
+    [Key(1)] public string RunId { get; init; } = "";
+
+    [Key(2)] public ResticAccess Access { get; init; } = new();
+
+    /// <summary>restic's host name of the snapshots, which identifies the volume.</summary>
+    [Key(3)] public string Host { get; init; } = "";
+
+    /// <summary>Of a new snapshot; or those that a snapshot must have for the retention to apply.</summary>
+    [Key(4)] public ImmutableArray<string> Tags { get; init; } = [];
+
+    [Key(5)] public VolumeReference? Volume { get; init; }
+
+    /// <summary>The snapshot to restore, the parent of a new one, or the prefix of those to list.</summary>
+    [Key(6)] public string Snapshot { get; init; } = "";
+
+    /// <summary>The file that a stream is stored as.</summary>
+    [Key(7)] public string FileName { get; init; } = "";
+
+    /// <summary>Files modified since then, by the node's clock, are read even if they equal the parent's.</summary>
+    [Key(8)] public DateTimeOffset? RereadSince { get; init; }
+
+    /// <summary>Replaces <see cref="Forget"/> if the manager or the agent is older than 0.4.</summary>
+    [Key(9)] public BackupRetention Retention { get; init; } = new();
+
+    /// <summary>restic is stopped when it makes no progress for this long.</summary>
+    [Key(10)] public TimeSpan StallLimit { get; init; }
+
+    /// <summary>Ids of the snapshots to prune. Needs <see cref="AgentAbilities.DataSafety"/>.</summary>
+    [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
+}
+
+public enum ResticOperation
+{
+    /// <summary>Only checks that a supported version of restic is installed.</summary>
+    Check = 0,
+
+    List = 1,
+
+    /// <summary>As <see cref="List"/>, but creates a missing repository.</summary>
+    Prepare = 2,
+
+    /// <summary>Uploads files that are in use, as the parent of a later snapshot. It is never restored.</summary>
+    Precopy = 3,
+
+    /// <summary>Tolerates files that are deleted meanwhile.</summary>
+    BackUpLive = 4,
+
+    BackUpStopped = 5,
+    BackUpStream = 6,
+    Prune = 7,
+    RestoreFiles = 8,
+    RestoreStream = 9,
+}
+
+/// <summary>A repository with the values of its secrets.</summary>
+[MessagePackObject]
+public sealed record ResticAccess
+{
+    [Key(0)] public string Location { get; init; } = "";
+
+    [Key(1)] public string Password { get; init; } = "";
+
+    [Key(2)] public string AccessKey { get; init; } = "";
+
+    [Key(3)] public string SecretKey { get; init; } = "";
+
+    [Key(4)] public string Region { get; init; } = "";
+
+    [Key(5)] public string CaCertificates { get; init; } = "";
+
+    /// <summary>Each namespace has its own cache.</summary>
+    [Key(6)] public string Namespace { get; init; } = "";
+
+    /// <summary>Omits the credentials.</summary>
+    public override string ToString() => Location;
+}
+
+/// <summary>Without content, a heartbeat.</summary>
+[MessagePackObject]
+public sealed record ResticInput
+{
+    [Key(0)] public ReadOnlyMemory<byte> Data { get; init; }
+
+    /// <summary>The data is complete and valid. Without this frame, no snapshot is saved.</summary>
+    [Key(1)] public bool IsEnd { get; init; }
+}
+
+[MessagePackObject]
+public sealed record ResticReport
+{
+    [Key(0)] public long BytesDone { get; init; }
+
+    /// <summary>0 if unknown.</summary>
+    [Key(1)] public long BytesTotal { get; init; }
+
+    [Key(2)] public ReadOnlyMemory<byte> Data { get; init; }
+
+    [Key(3)] public ResticResult? Result { get; init; }
+}
+
+[MessagePackObject]
+public sealed record ResticResult
+{
+    /// <summary>Empty on success.</summary>
+    [Key(0)] public string Error { get; init; } = "";
+
+    /// <summary>The error is a lock in the repository, so a retry may succeed.</summary>
+    [Key(1)] public bool IsLocked { get; init; }
+
+    [Key(2)] public string Warning { get; init; } = "";
+
+    /// <summary>Id of the new snapshot. With an error, of an incomplete one that could not be removed.</summary>
+    [Key(3)] public string Snapshot { get; init; } = "";
+
+    [Key(4)] public long Bytes { get; init; }
+
+    /// <summary>Oldest first.</summary>
+    [Key(5)] public ImmutableArray<ResticSnapshot> Snapshots { get; init; } = [];
+
+    /// <summary>Of a precopy: the value for <see cref="ResticStreamRequest.RereadSince"/>.</summary>
+    [Key(6)] public DateTimeOffset? StartedAt { get; init; }
+
+    [Key(7)] public bool IsNewRepository { get; init; }
+
+    /// <summary>The repository is a folder on a network file system, so it outlives the node.</summary>
+    [Key(8)] public bool IsOnNetworkStorage { get; init; }
+}
+
+[MessagePackObject]
+public sealed record ResticSnapshot
+{
+    /// <summary>Every snapshot of swarmnet has it.</summary>
+    public const string Tag = "swarmnet";
+
+    /// <summary>The node adds it if the volume has nothing but directories.</summary>
+    public const string EmptyTag = "empty";
+
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public DateTimeOffset Time { get; init; }
+
+    [Key(2)] public ImmutableArray<string> Tags { get; init; } = [];
+
+    /// <summary>0 if restic did not record it, as before version 0.17.</summary>
+    [Key(3)] public long Bytes { get; init; }
+}

@@ -1,0 +1,126 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>One backup or restore. A new leader continues it by repeating the step of its phase.</summary>
+[MessagePackObject]
+public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
+{
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <inheritdoc cref="BackupPolicy.Namespace"/>
+    [Key(2)] public string Namespace { get; init; } = "";
+
+    /// <summary>A plain name; empty for the cluster state.</summary>
+    [Key(3)] public string Volume { get; init; } = "";
+
+    [Key(4)] public required BackupSettings Settings { get; init; }
+
+    /// <summary>Of a restore: the plain name under which the snapshot was taken. Empty for a backup.</summary>
+    [Key(5)] public string Source { get; init; } = "";
+
+    [Key(6)] public BackupPhase Phase { get; init; }
+
+    [Key(7)] public DateTimeOffset PhaseStartedAt { get; init; }
+
+    /// <summary>How often the step of the phase was started.</summary>
+    [Key(8)] public int Attempts { get; init; }
+
+    /// <summary>The node that runs restic. Null for the leader's, and for a backup that is still queued.</summary>
+    [Key(9)] public NodeId? NodeId { get; init; }
+
+    /// <summary>The new snapshot, or the one to restore. A restore starts with a prefix, or empty for the newest.
+    /// </summary>
+    [Key(10)] public string Snapshot { get; init; } = "";
+
+    /// <inheritdoc cref="ResticStreamRequest.Snapshot"/>
+    [Key(11)] public string Parent { get; init; } = "";
+
+    /// <inheritdoc cref="ResticStreamRequest.RereadSince"/>
+    [Key(12)] public DateTimeOffset? PrecopiedAt { get; init; }
+
+    /// <summary>When the volume's tasks were told to stop.</summary>
+    [Key(13)] public DateTimeOffset? StoppedAt { get; init; }
+
+    /// <summary>From <see cref="StoppedAt"/> until the tasks could start again.</summary>
+    [Key(14)] public TimeSpan Downtime { get; init; }
+
+    [Key(15)] public long BytesDone { get; init; }
+
+    [Key(16)] public long BytesTotal { get; init; }
+
+    /// <summary>Why the run is waiting.</summary>
+    [Key(17)] public string Waiting { get; init; } = "";
+
+    /// <summary>In an unfinished run, a request to stop it. Its holds stay until its step has ended.</summary>
+    [Key(18)] public string Error { get; init; } = "";
+
+    [Key(19)] public string Warning { get; init; } = "";
+
+    /// <summary>
+    /// Of a backup: the <see cref="Model.Volume.Lineage"/> of the volume's accepted data. Of a restore: the lineage
+    /// that the volume gets; empty to keep its own.
+    /// </summary>
+    [Key(20)] public string Lineage { get; init; } = "";
+
+    /// <summary>A user started the backup.</summary>
+    [Key(21)] public bool IsManual { get; init; }
+
+    /// <summary>Id of the first of the runs that share one stop of the tasks; empty for a run of its own.</summary>
+    [Key(22)] public string Group { get; init; } = "";
+
+    /// <summary>The user confirms that the volume's current data supersedes that of its earlier snapshots.</summary>
+    [Key(23)] public bool AcceptsData { get; init; }
+
+    /// <summary>The restore leaves out the volumes that were saved in the same stop.</summary>
+    [Key(24)] public bool IsAlone { get; init; }
+
+    /// <summary>Plain names of the tasks' other volumes that the author of the restore must not replace.</summary>
+    [Key(25)] public ImmutableArray<string> ForbiddenVolumes { get; init; } = [];
+
+    /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
+    [Key(26)] public bool IsOnNetworkStorage { get; init; }
+
+    /// <summary>It prepares and prunes for its whole group.</summary>
+    public bool IsFirst => Group.Length == 0 || Group == Id;
+
+    public string Key => Id;
+
+    public string? UniqueName => null;
+
+    public bool IsCluster => Volume.Length == 0;
+
+    public bool IsRestore => Source.Length > 0;
+
+    public bool IsOver => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
+
+    /// <summary>Equal for the runs of one volume, and for those of the cluster state.</summary>
+    public string Subject => BackupPolicy.KeyOf(Namespace, Volume);
+
+    public BackupRun Warned(string warning) =>
+        warning.Length == 0 ? this : this with { Warning = Warning.Length > 0 ? $"{Warning}; {warning}" : warning };
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+public enum BackupPhase
+{
+    Queued = 0,
+    Preparing = 1,
+    Precopying = 2,
+
+    /// <summary>Waits for the end of the volume's tasks.</summary>
+    Stopping = 3,
+
+    Saving = 4,
+    Pruning = 5,
+    Restoring = 6,
+
+    /// <summary>A command in the task reads the dump.</summary>
+    Importing = 7,
+
+    Succeeded = 8,
+    Failed = 9,
+}

@@ -1,0 +1,71 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The CA for public domains. The table has at most one row.</summary>
+[MessagePackObject]
+public sealed record AcmeSettings : IStoreObject
+{
+    public const string OnlyKey = "acme";
+
+    public const string LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory";
+
+    public const string LetsEncryptStaging = "https://acme-staging-v02.api.letsencrypt.org/directory";
+
+    public static AcmeSettings Default { get; } = new();
+
+    [Key(0)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(1)] public string DirectoryUrl { get; init; } = LetsEncrypt;
+
+    [Key(2)] public string Email { get; init; } = "";
+
+    /// <summary>PEM. If not empty, the directory's own TLS certificate must chain to one of these.</summary>
+    [Key(3)] public string Roots { get; init; } = "";
+
+    /// <summary>For external account binding; empty for none.</summary>
+    [Key(4)] public string EabKeyId { get; init; } = "";
+
+    /// <summary>Base64url. A secret: never shown again, never logged.</summary>
+    [Key(5)] public string EabHmacKey { get; init; } = "";
+
+    public string Key => OnlyKey;
+
+    public string? UniqueName => null;
+
+    public static bool IsLetsEncrypt(string directoryUrl) => Uri.TryCreate(directoryUrl, UriKind.Absolute, out var url)
+        && $".{url.IdnHost.TrimEnd('.')}".EndsWith(".letsencrypt.org", StringComparison.OrdinalIgnoreCase);
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+
+    public override string ToString() => DirectoryUrl;
+}
+
+/// <summary>The cluster's account at one ACME directory.</summary>
+[MessagePackObject]
+public sealed record AcmeAccount : IStoreObject
+{
+    [Key(0)] public required string DirectoryUrl { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>PEM, PKCS #8.</summary>
+    [Key(2)] public required string PrivateKey { get; init; }
+
+    /// <summary>Of the public key, as in RFC 7638.</summary>
+    [Key(3)] public required string Thumbprint { get; init; }
+
+    /// <summary>Empty until the CA has registered the key.</summary>
+    [Key(4)] public string Url { get; init; } = "";
+
+    /// <summary>The contact that the CA has.</summary>
+    [Key(5)] public string Email { get; init; } = "";
+
+    public string Key => DirectoryUrl;
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+
+    public override string ToString() => $"account at {DirectoryUrl}";
+}

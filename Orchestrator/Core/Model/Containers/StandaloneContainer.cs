@@ -1,0 +1,89 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// A container that <c>docker run</c> placed through a manager. Its engine is the source of truth; this record only
+/// reserves its name and resources. It is never rescheduled.
+/// </summary>
+[MessagePackObject]
+public sealed record StandaloneContainer : IStoreObject
+{
+    /// <summary>Also in the container's label <see cref="Names.LabelNames.StandaloneId"/>.</summary>
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public required NodeId NodeId { get; init; }
+
+    /// <summary>Empty until the engine has generated one, and while another record has the same name.</summary>
+    [Key(3)] public string Name { get; init; } = "";
+
+    /// <summary>The engine's id; empty while the container is being created.</summary>
+    [Key(4)] public string ContainerId { get; init; } = "";
+
+    [Key(5)] public string Image { get; init; } = "";
+
+    [Key(6)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
+
+    [Key(7)] public NodeResources Reservations { get; init; } = new();
+
+    /// <summary>The fixed host ports that it requested.</summary>
+    [Key(8)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
+
+    /// <summary>The host ports that the engine has bound, including those that it picked.</summary>
+    [Key(9)] public ImmutableArray<PortConfig> BoundPorts { get; init; } = [];
+
+    /// <summary>Names of the volumes that it mounts.</summary>
+    [Key(10)] public ImmutableArray<string> Volumes { get; init; } = [];
+
+    /// <summary>It has not exited, so its resources and ports count against the node.</summary>
+    [Key(11)] public bool IsActive { get; init; }
+
+    public string Key => Id;
+
+    public string? UniqueName => Name.Length > 0 ? Name : null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>
+/// A volume that <c>docker volume create</c> defined without a node. The first standalone container that mounts it
+/// creates it on its own node, which ends this record.
+/// </summary>
+[MessagePackObject]
+public sealed record UnplacedVolume : IStoreObject
+{
+    [Key(0)] public required string Name { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public string Driver { get; init; } = "";
+
+    [Key(3)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
+
+    [Key(4)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
+
+    public string Key => Name;
+
+    /// <summary>Docker's volume names are case-sensitive, so the key alone is unique.</summary>
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>
+/// The only row of its table. Every placement of a standalone container updates it, so the log refuses a placement that
+/// was decided without seeing the one before it.
+/// </summary>
+[MessagePackObject]
+public sealed record StandaloneSequence : IStoreObject
+{
+    [Key(0)] public ObjectMeta Meta { get; init; } = new();
+
+    public string Key => "sequence";
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}

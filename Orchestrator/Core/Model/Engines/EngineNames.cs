@@ -1,0 +1,39 @@
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// The names of volumes and networks in a node's engine, which has no namespaces: <c>swarmnet-ns_blue_data</c>. Those
+/// of the default namespace have no prefix.
+/// </summary>
+public static class EngineNames
+{
+    /// <summary>The underscore after it ends the namespace's name, which cannot contain one.</summary>
+    public const string Prefix = "swarmnet-ns_";
+
+    /// <param name="space">as stored</param>
+    public static string Of(string space, string name) => space.Length == 0 ? name : $"{Prefix}{space}_{name}";
+
+    /// <returns>as stored</returns>
+    public static string NamespaceOf(string engineName) =>
+        engineName.StartsWith(Prefix, StringComparison.Ordinal)
+        && engineName.IndexOf('_', Prefix.Length) is > 0 and var end
+            ? engineName[Prefix.Length..end]
+            : "";
+
+    /// <summary>The name that users see.</summary>
+    public static string Plain(string engineName) => NamespaceOf(engineName) is { Length: > 0 } space
+        ? engineName[(Prefix.Length + space.Length + 1)..]
+        : engineName;
+
+    /// <summary>The arguments that select the object in a suggested command.</summary>
+    public static string Arguments(string engineName) => Plain(engineName) + Namespaces.Flag(NamespaceOf(engineName));
+
+    /// <summary>Volume plugins may ignore case, or take a name as a path.</summary>
+    /// <param name="name">with templates expanded</param>
+    /// <returns>why the name could lead to an object of another namespace; null if it cannot</returns>
+    public static string? ProblemOf(string space, string name) =>
+        name.Contains(Prefix, StringComparison.OrdinalIgnoreCase)
+            ? $"the name '{name}' contains {Prefix}, which is reserved for namespaces: choose another name"
+        : space.Length > 0 && name.Contains('/', StringComparison.Ordinal)
+            ? $"the name '{name}' contains a slash, which only the namespace {Namespaces.Default} allows"
+        : null;
+}

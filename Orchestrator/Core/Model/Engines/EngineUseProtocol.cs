@@ -1,0 +1,68 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>What a Docker request to one node's engine needs to know from the cluster's state.</summary>
+[MessagePackObject]
+public sealed record EngineUseRequest
+{
+    public const int MaxBytes = 4 * 1024 * 1024;
+
+    /// <summary>Engine names of volumes that are to be deleted.</summary>
+    [Key(0)] public ImmutableArray<string> RemovedVolumes { get; init; } = [];
+
+    [Key(1)] public bool RemovesImages { get; init; }
+
+    /// <summary>Names of volumes to resolve to their current copies.</summary>
+    [Key(2)] public ImmutableArray<string> MountedVolumes { get; init; } = [];
+
+    public bool Removes => RemovesImages || !RemovedVolumes.IsEmpty;
+}
+
+[MessagePackObject]
+public sealed record EngineUse
+{
+    /// <summary>By engine name: why the volume must not be deleted.</summary>
+    [Key(0)] public ImmutableSortedDictionary<string, string> KeptVolumes { get; init; } = StringMap.Empty;
+
+    [Key(1)] public ImmutableArray<UsedImage> Images { get; init; } = [];
+
+    [Key(2)] public ImmutableArray<ResolvedVolume> Mounts { get; init; } = [];
+}
+
+[MessagePackObject]
+public sealed record UsedImage
+{
+    /// <summary>As the spec names it.</summary>
+    [Key(0)] public required string Image { get; init; }
+
+    /// <summary>The qualified name of one of its users.</summary>
+    [Key(1)] public required string Service { get; init; }
+
+    /// <summary>Only earlier revisions name it. It is then in use only if it was pushed: no registry has it.</summary>
+    [Key(2)] public bool IsForRollback { get; init; }
+}
+
+[MessagePackObject]
+public sealed record ResolvedVolume
+{
+    [Key(0)] public required string Name { get; init; }
+
+    [Key(1)] public required string EngineName { get; init; }
+
+    /// <summary>Why no container on this node may mount the name; empty if it may.</summary>
+    [Key(2)] public string Refusal { get; init; } = "";
+
+    /// <summary>Without managers, the identities of the node's own copies decide.</summary>
+    public static ResolvedVolume From(VolumeInventory? inventory, string name)
+    {
+        var current = inventory?.Volumes.Where(found => found.Identity is { IsStale: false } one && one.Name == name)
+            .MaxBy(found => found.Identity!.Generation);
+        var isStale = current is null && inventory?.Volumes.Any(found => found.Identity?.Name == name) == true;
+        return new ResolvedVolume
+        {
+            Name = name, EngineName = current?.Name ?? name,
+            Refusal = isStale ? $"this node has only a stale copy of volume {name}" : "",
+        };
+    }
+}

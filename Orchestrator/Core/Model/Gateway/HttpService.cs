@@ -1,0 +1,161 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>How the proxy treats the requests for a service. Derived from the service's options; not stored.</summary>
+[MessagePackObject]
+public sealed record HttpService
+{
+    [Key(0)] public ImmutableArray<HttpRoute> Routes { get; init; } = [];
+
+    /// <summary>Calls from other tasks to these ports of the virtual address go through the proxy.</summary>
+    [Key(1)] public ImmutableArray<int> MeshPorts { get; init; } = [];
+
+    [Key(2)] public HttpPolicy Policy { get; init; } = new();
+
+    [Key(3)] public GatewayPolicy Gateway { get; init; } = new();
+
+    /// <summary>Null unless an update sends a fixed share of the requests to its canary tasks.</summary>
+    [Key(4)] public TrafficSplit? Split { get; init; }
+
+    [Key(5)] public bool LogsRequests { get; init; }
+
+    /// <summary>Null unless the service may scale to zero.</summary>
+    [Key(6)] public HoldPolicy? Hold { get; init; }
+}
+
+/// <summary>Requests wait while no task accepts them. Limits count per node.</summary>
+[MessagePackObject]
+public sealed record HoldPolicy
+{
+    /// <summary>
+    /// A request after this time without one is reported to the leader at once. No idle time is shorter, so the leader
+    /// learns of every request that competes with scaling to zero.
+    /// </summary>
+    public static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
+
+    [Key(0)] public TimeSpan Timeout { get; init; }
+
+    [Key(1)] public int MaxRequests { get; init; }
+}
+
+[MessagePackObject]
+public sealed record HttpRoute
+{
+    /// <summary>ASCII in lower case, without a final dot. <c>*.example.com</c> matches exactly one label.</summary>
+    [Key(0)] public required string Host { get; init; }
+
+    /// <summary>Whole decoded segments without a final slash, such as <c>/api</c>; empty for all paths.</summary>
+    [Key(1)] public string Path { get; init; } = "";
+
+    /// <summary>The target port; 0 for the <see cref="RoutedTask.HttpPort"/> of each task.</summary>
+    [Key(2)] public int Port { get; init; }
+
+    [Key(3)] public CertificateSource Tls { get; init; }
+
+    /// <summary>If not empty, requests are redirected to this host instead of being forwarded.</summary>
+    [Key(4)] public string RedirectTo { get; init; } = "";
+}
+
+public enum CertificateSource
+{
+    /// <summary>Plain HTTP, or TLS that ends before the gateway.</summary>
+    None = 0,
+
+    Acme = 1,
+
+    Internal = 2,
+
+    Secret = 3,
+}
+
+/// <summary>Applies to requests from the gateway and from the mesh. Limits count per node.</summary>
+[MessagePackObject]
+public sealed record HttpPolicy
+{
+    /// <summary>For the response headers of one attempt, from the end of the request; zero for none.</summary>
+    [Key(0)] public TimeSpan Timeout { get; init; }
+
+    [Key(1)] public int Retries { get; init; }
+
+    /// <summary>Requests of one client in <see cref="RatePeriod"/>, which is also the burst; 0 for no limit.</summary>
+    [Key(2)] public int RateLimit { get; init; }
+
+    [Key(3)] public TimeSpan RatePeriod { get; init; }
+
+    /// <summary>Concurrent requests; 0 for no limit.</summary>
+    [Key(4)] public int MaxRequests { get; init; }
+
+    /// <summary>Consecutive failures that eject a task; 0 for never.</summary>
+    [Key(5)] public int EjectAfter { get; init; }
+
+    [Key(6)] public TimeSpan EjectFor { get; init; }
+}
+
+/// <summary>Applies only to requests for a domain.</summary>
+[MessagePackObject]
+public sealed record GatewayPolicy
+{
+    [Key(0)] public bool RedirectsToHttps { get; init; }
+
+    [Key(1)] public bool StripsPrefix { get; init; }
+
+    [Key(2)] public ImmutableArray<ResponseHeader> ResponseHeaders { get; init; } = [];
+
+    /// <summary>
+    /// Lines of an htpasswd file; null for no authentication. Empty refuses everyone. A secret: never logged, and
+    /// sealed on disk.
+    /// </summary>
+    [Key(3)] public string? BasicAuth { get; init; }
+
+    /// <summary>In CIDR notation; empty allows all clients.</summary>
+    [Key(4)] public ImmutableArray<string> AllowedClients { get; init; } = [];
+
+    [Key(5)] public string StickyCookie { get; init; } = "";
+}
+
+/// <summary>Replaces the task's header of that name. An empty value only removes it.</summary>
+[MessagePackObject]
+public sealed record ResponseHeader
+{
+    [Key(0)] public required string Name { get; init; }
+
+    [Key(1)] public string Value { get; init; } = "";
+}
+
+[MessagePackObject]
+public sealed record TrafficSplit
+{
+    /// <summary>Tasks with this <see cref="RoutedTask.Revision"/> are the canaries.</summary>
+    [Key(0)] public ulong Revision { get; init; }
+
+    [Key(1)] public int Percent { get; init; }
+}
+
+/// <summary>A service that may call another one.</summary>
+[MessagePackObject]
+public sealed record AllowedCaller
+{
+    [Key(0)] public required ServiceId Service { get; init; }
+
+    /// <summary>0 for all ports.</summary>
+    [Key(1)] public int Port { get; init; }
+}
+
+/// <summary>Enforced by the kernel on the node of each task, and by every proxy for the mesh.</summary>
+[MessagePackObject]
+public sealed record NetworkPolicy
+{
+    /// <summary>If true, no task except those of <see cref="AllowFrom"/> may call, even if that is empty.</summary>
+    [Key(0)] public bool RestrictsCallers { get; init; }
+
+    [Key(1)] public ImmutableArray<AllowedCaller> AllowFrom { get; init; } = [];
+
+    /// <summary>Bits per second to each task; 0 for no limit.</summary>
+    [Key(2)] public long IngressBandwidth { get; init; }
+
+    [Key(3)] public long EgressBandwidth { get; init; }
+
+    /// <summary>Ports that every caller may use. A node that does not know them refuses such calls.</summary>
+    [Key(4)] public ImmutableArray<int> OpenPorts { get; init; } = [];
+}

@@ -1,0 +1,78 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>Operates on a node's images. The agent's first frame is always an <see cref="ImageReply"/>.</summary>
+[MessagePackObject]
+public sealed record ImageStreamRequest : StreamRequest
+{
+    [Key(0)] public ImageOperation Operation { get; init; }
+
+    /// <summary>The reference of a pushed image; for <see cref="ImageOperation.Untag"/>, a name and tag.</summary>
+    [Key(1)] public string Image { get; init; } = "";
+
+    /// <summary>Digests of the uncompressed layers, lowest first.</summary>
+    [Key(2)] public ImmutableArray<string> Layers { get; init; } = [];
+
+    /// <inheritdoc cref="PushedImage.TaggedAt"/>
+    [Key(3)] public long TaggedAt { get; init; }
+
+    [Key(4)] public string Reason { get; init; } = "";
+
+    /// <summary>Images that arrived more recently are not removed.</summary>
+    [Key(5)] public TimeSpan MinAge { get; init; }
+
+    /// <inheritdoc cref="PushedImage.Signature"/>
+    [Key(6)] public string Signature { get; init; } = "";
+}
+
+public enum ImageOperation
+{
+    /// <summary>Counts the lowest <see cref="ImageStreamRequest.Layers"/> that a transfer may omit.</summary>
+    Probe = 0,
+
+    /// <summary>The manager sends the image's data.</summary>
+    Import = 1,
+
+    /// <summary>
+    /// The agent replies with the image's layers, the manager forwards the receiver's reply to a probe, and the agent
+    /// sends the image's data.
+    /// </summary>
+    Export = 2,
+
+    /// <summary>Rejects the tasks that wait for the image, with <see cref="ImageStreamRequest.Reason"/>.</summary>
+    Reject = 3,
+
+    Untag = 4,
+
+    /// <summary>Removes all unneeded images. The manager sends <see cref="NeededImages"/>.</summary>
+    Prune = 5,
+
+    /// <summary>Like <see cref="Prune"/>, but stops once the node is within its limits again.</summary>
+    Collect = 6,
+}
+
+[MessagePackObject]
+public sealed record ImageReply
+{
+    public const int MaxBytes = 4 * 1024 * 1024;
+
+    /// <summary>Empty after a success.</summary>
+    [Key(0)] public string Error { get; init; } = "";
+
+    [Key(1)] public int PresentLayers { get; init; }
+
+    [Key(2)] public ImmutableArray<string> Layers { get; init; } = [];
+
+    /// <summary>The engine refused a transfer that omitted layers. A complete one may succeed.</summary>
+    [Key(3)] public bool NeedsAllLayers { get; init; }
+
+    [Key(4)] public ImmutableArray<string> Removed { get; init; } = [];
+}
+
+/// <summary>The images of all kept revisions, as their specs name them.</summary>
+[MessagePackObject]
+public sealed record NeededImages
+{
+    [Key(0)] public ImmutableArray<string> Images { get; init; } = [];
+}

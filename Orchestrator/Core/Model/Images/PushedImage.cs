@@ -1,0 +1,52 @@
+using System.Globalization;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// A node's copy of a pushed image. Nodes report their copies as engine labels, so every manager can resolve a tag and
+/// find a source without asking the nodes. The API hides these labels.
+/// </summary>
+/// <param name="Reference"><c>name:tag@digest</c></param>
+/// <param name="TaggedAt">
+/// Unix milliseconds of the push that gave the image its tag: the latest wins. 0 once the tag has moved or was removed.
+/// </param>
+/// <param name="Size">bytes in the engine</param>
+public sealed record PushedImage(string Reference, long TaggedAt, long Size, Platform Platform)
+{
+    public const string LabelPrefix = "swarmnet.image.";
+
+    /// <summary>Present on nodes that can receive and run pushed images.</summary>
+    public const string SupportLabel = LabelPrefix + "transfer";
+
+    /// <summary>Above this number, a node's oldest unneeded copies are removed to keep its description small.</summary>
+    public const int CollectAbove = 200;
+
+    /// <summary>Keeps a description within its size limit.</summary>
+    public const int MaxReported = 300;
+
+    private const string CopyPrefix = LabelPrefix + "pushed.";
+
+    /// <summary>A manager's signature of the reference and <see cref="TaggedAt"/>.</summary>
+    public string Signature { get; init; } = "";
+
+    public KeyValuePair<string, string> ToLabel() => new(CopyPrefix + Reference, string.Create(
+        CultureInfo.InvariantCulture, $"{TaggedAt} {Size} {Platform.Os} {Platform.Architecture} {Signature}"));
+
+    public static IEnumerable<PushedImage> On(NodeDescription node)
+    {
+        foreach (var (key, value) in node.EngineLabels)
+            if (key.StartsWith(CopyPrefix, StringComparison.Ordinal)
+                && value.Split(' ') is [var time, var bytes, var os, var architecture, var signature, ..]
+                && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var taggedAt)
+                && long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var size))
+                yield return new PushedImage(
+                    key[CopyPrefix.Length..], taggedAt, size, new Platform { Os = os, Architecture = architecture })
+                {
+                    Signature = signature,
+                };
+    }
+
+    public static ImmutableSortedDictionary<string, string> WithoutLabels(
+        ImmutableSortedDictionary<string, string> labels) =>
+        labels.RemoveRange(labels.Keys.Where(key => key.StartsWith(LabelPrefix, StringComparison.Ordinal)));
+}

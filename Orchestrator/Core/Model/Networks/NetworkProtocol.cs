@@ -1,0 +1,326 @@
+using MessagePack;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// What a node must know to carry the traffic of its tasks and of published ports: all of it (<see cref="Complete"/>),
+/// or what changed against the set numbered <see cref="AppliesTo"/>. Told to agents that answer with a
+/// <see cref="NetworkReceipt"/>.
+/// </summary>
+[MessagePackObject]
+public sealed record NetworkSet : ManagerMessage
+{
+    [Key(0)] public bool Complete { get; init; }
+
+    [Key(1)] public ulong AppliesTo { get; init; }
+
+    [Key(2)] public ulong ResultsIn { get; init; }
+
+    /// <summary>The number of the node that is told this.</summary>
+    [Key(3)] public int Self { get; init; }
+
+    /// <summary>UDP port of the traffic between nodes.</summary>
+    [Key(4)] public int DataPort { get; init; } = Defaults.DataPort;
+
+    [Key(5)] public ImmutableArray<RoutedNode> Nodes { get; init; } = [];
+
+    /// <summary>Networks that tasks of this node are on, and attachable ones.</summary>
+    [Key(6)] public ImmutableArray<RoutedNetwork> Networks { get; init; } = [];
+
+    /// <summary>Services on these networks, and all that have a domain or publish ports on every node.</summary>
+    [Key(7)] public ImmutableArray<RoutedService> Services { get; init; } = [];
+
+    /// <summary>Tasks of these services that have addresses, and containers that joined these networks.</summary>
+    [Key(8)] public ImmutableArray<RoutedTask> Tasks { get; init; } = [];
+
+    [Key(9)] public ImmutableArray<int> GoneNodes { get; init; } = [];
+
+    [Key(10)] public ImmutableArray<NetworkId> GoneNetworks { get; init; } = [];
+
+    [Key(11)] public ImmutableArray<ServiceId> GoneServices { get; init; } = [];
+
+    [Key(12)] public ImmutableArray<TaskId> GoneTasks { get; init; } = [];
+
+    /// <summary>Null if they have not changed. Like certificates, only for <see cref="AgentAbilities.Gateway"/>.
+    /// </summary>
+    [Key(13)] public ProxySettings? Proxy { get; init; }
+
+    [Key(14)] public ImmutableArray<ServedCertificate> Certificates { get; init; } = [];
+
+    /// <summary>Their hosts.</summary>
+    [Key(15)] public ImmutableArray<string> GoneCertificates { get; init; } = [];
+
+    /// <summary>Service names on these networks. Older agents skip them.</summary>
+    [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
+
+    /// <summary>Their ids.</summary>
+    [Key(17)] public ImmutableArray<string> GoneNames { get; init; } = [];
+
+    public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
+        && GoneNodes.IsEmpty && GoneNetworks.IsEmpty && GoneServices.IsEmpty && GoneTasks.IsEmpty
+        && Proxy is null && Certificates.IsEmpty && GoneCertificates.IsEmpty && Names.IsEmpty && GoneNames.IsEmpty;
+}
+
+/// <summary>A node as the others send to it.</summary>
+[MessagePackObject]
+public sealed record RoutedNode
+{
+    /// <summary>1 to <see cref="Defaults.MostNodeNumbers"/></summary>
+    [Key(0)] public required int Number { get; init; }
+
+    /// <summary>IP address that takes the traffic between nodes.</summary>
+    [Key(1)] public string Address { get; init; } = "";
+
+    /// <summary>Of WireGuard; empty for a node that cannot encrypt.</summary>
+    [Key(2)] public string PublicKey { get; init; } = "";
+}
+
+/// <summary>A network as a node carries it.</summary>
+[MessagePackObject]
+public sealed record RoutedNetwork
+{
+    [Key(0)] public required NetworkId Id { get; init; }
+
+    [Key(1)] public required int Number { get; init; }
+
+    [Key(2)] public string Name { get; init; } = "";
+
+    [Key(3)] public string Subnet { get; init; } = "";
+
+    [Key(4)] public string Gateway { get; init; } = "";
+
+    [Key(5)] public string Subnet6 { get; init; } = "";
+
+    [Key(6)] public string Gateway6 { get; init; } = "";
+
+    [Key(7)] public bool Internal { get; init; }
+
+    /// <summary>Tasks that share nothing but that they publish ports: they neither see nor name each other.</summary>
+    [Key(8)] public bool Ingress { get; init; }
+
+    [Key(9)] public bool Attachable { get; init; }
+
+    [Key(10)] public bool Encrypted { get; init; }
+
+    /// <summary>Of the engine's driver, for a network that is not ours to carry; empty for overlay networks.</summary>
+    [Key(11)] public string ForeignDriver { get; init; } = "";
+
+    [Key(12)] public string ConfigFrom { get; init; } = "";
+
+    [Key(13)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
+
+    /// <summary>
+    /// Names stand for IPv4 addresses only: nobody asked for IPv6, which is there for clients of published ports.
+    /// </summary>
+    [Key(14)] public bool HidesIpv6 { get; init; }
+
+    /// <summary>The stack that created it; empty when none did.</summary>
+    [Key(15)] public string Stack { get; init; } = "";
+
+    /// <summary>IPv4 subnets added as the network grew, oldest first.</summary>
+    [Key(16)] public ImmutableArray<string> ExtraSubnets { get; init; } = [];
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(17)] public string Namespace { get; init; } = "";
+
+    /// <summary>Tasks of other namespaces may be on it, so each namespace has its own DNS names.</summary>
+    [Key(18)] public bool IsShared { get; init; }
+}
+
+/// <summary>
+/// A service as nodes balance and name it. Rows are the same for all nodes: what they say of networks that a node does
+/// not carry concerns it by published ports only.
+/// </summary>
+[MessagePackObject]
+public sealed record RoutedService
+{
+    [Key(0)] public required ServiceId Id { get; init; }
+
+    [Key(1)] public string Name { get; init; } = "";
+
+    /// <summary>What comes to its published ports goes to the first address of each task.</summary>
+    [Key(2)] public ImmutableArray<RoutedEndpoint> Endpoints { get; init; } = [];
+
+    /// <summary>Published on every node, each with its number.</summary>
+    [Key(3)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
+
+    /// <summary>A client stays at its task.</summary>
+    [Key(4)] public bool BySource { get; init; }
+
+    /// <summary>Its tasks search the networks of this stack first; empty outside of stacks.</summary>
+    [Key(5)] public string Stack { get; init; } = "";
+
+    /// <summary>See <see cref="ServiceOptions.PublishNotReady"/>.</summary>
+    [Key(6)] public bool PublishesNotReady { get; init; }
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(7)] public string Namespace { get; init; } = "";
+
+    /// <summary>Null if it has neither a domain nor a mesh port.</summary>
+    [Key(8)] public HttpService? Http { get; init; }
+
+    [Key(9)] public NetworkPolicy? Policy { get; init; }
+}
+
+/// <summary>A <see cref="ServiceNameRecord"/> as nodes resolve and balance it.</summary>
+[MessagePackObject]
+public sealed record RoutedName
+{
+    [Key(0)] public required string Id { get; init; }
+
+    /// <summary>Without its labels.</summary>
+    [Key(1)] public required ServiceNameSpec Spec { get; init; }
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(2)] public string Namespace { get; init; } = "";
+
+    /// <inheritdoc cref="ServiceNameRecord.Address"/>
+    [Key(3)] public NetworkAddress? Address { get; init; }
+
+    /// <summary>Tasks of this stack prefer it to others with the same DNS name; empty outside of stacks.</summary>
+    [Key(4)] public string Stack { get; init; } = "";
+
+    [Key(5)] public DateTimeOffset CreatedAt { get; init; }
+}
+
+/// <summary>A service on one of its networks.</summary>
+[MessagePackObject]
+public sealed record RoutedEndpoint
+{
+    [Key(0)] public required NetworkId Network { get; init; }
+
+    /// <summary>Virtual address; empty where names stand for the tasks themselves.</summary>
+    [Key(1)] public string Address { get; init; } = "";
+
+    [Key(2)] public string Address6 { get; init; } = "";
+
+    [Key(3)] public ImmutableArray<string> Aliases { get; init; } = [];
+}
+
+/// <summary>A task, or a container that joined a network, as others reach it.</summary>
+[MessagePackObject]
+public sealed record RoutedTask
+{
+    [Key(0)] public required TaskId Id { get; init; }
+
+    /// <summary>Empty for a container that is no task.</summary>
+    [Key(1)] public ServiceId Service { get; init; } = new("");
+
+    /// <summary><c>web.1</c></summary>
+    [Key(2)] public string Name { get; init; } = "";
+
+    /// <summary>Number of its node.</summary>
+    [Key(3)] public int Node { get; init; }
+
+    [Key(4)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
+
+    /// <summary>It runs, is healthy, is to stay, and its node is not lost: new connections may go to it.</summary>
+    [Key(5)] public bool Serves { get; init; }
+
+    /// <summary>
+    /// Published ports of its service that lead to another target at this task than the service says; 0: to none.
+    /// </summary>
+    [Key(6)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
+
+    /// <summary>More DNS names: short container id, host name, and an attached container's aliases.</summary>
+    [Key(7)] public ImmutableArray<string> Aliases { get; init; } = [];
+
+    /// <summary>It is to run now, whether it is ready or not.</summary>
+    [Key(8)] public bool IsWanted { get; init; }
+
+    /// <summary>Its own upstream DNS servers.</summary>
+    [Key(9)] public ImmutableArray<string> Nameservers { get; init; } = [];
+
+    /// <summary>It is also on a network of another driver, whose names the engine resolves.</summary>
+    [Key(10)] public bool HasEngineNetwork { get; init; }
+
+    /// <summary>Of its service. An attached container has none, and counts as part of its network's.</summary>
+    [Key(11)] public string Namespace { get; init; } = "";
+
+    /// <summary>The inferred target of routes that name no port; 0 if it is unknown or not needed.</summary>
+    [Key(12)] public int HttpPort { get; init; }
+
+    /// <summary>Equal to the service's <see cref="Model.Service.TemplateRevision"/> if the task is current.</summary>
+    [Key(13)] public ulong Revision { get; init; }
+
+    /// <summary>See <see cref="IdentityOptions.Subdomain"/>.</summary>
+    [Key(14)] public string Subdomain { get; init; } = "";
+
+    /// <summary>An attached container.</summary>
+    public bool IsGuest => string.IsNullOrEmpty(Service.Value);
+}
+
+/// <summary>All that a <see cref="NetworkSet"/> and those before it said is in force on the node.</summary>
+[MessagePackObject]
+public sealed record NetworkReceipt : AgentMessage
+{
+    [Key(0)] public ulong Number { get; init; }
+}
+
+/// <summary>A network that a task joins, with all that its node needs for that.</summary>
+[MessagePackObject]
+public sealed record AssignedNetwork
+{
+    [Key(0)] public required RoutedNetwork Network { get; init; }
+
+    /// <summary>Empty on a network whose addresses the engine gives.</summary>
+    [Key(1)] public string Address { get; init; } = "";
+
+    [Key(2)] public string Address6 { get; init; } = "";
+
+    [Key(3)] public ImmutableArray<string> Aliases { get; init; } = [];
+
+    [Key(4)] public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
+}
+
+/// <summary>A container that is no task wants to join an attachable network of its node.</summary>
+[MessagePackObject]
+public sealed record AttachRequest
+{
+    [Key(0)] public required NetworkId Network { get; init; }
+
+    /// <summary>The engine's id of the container's end of the network.</summary>
+    [Key(1)] public string Endpoint { get; init; } = "";
+
+    /// <summary>
+    /// See <see cref="AttachedContainer.Names"/>. Sent in a second request: the engine reports them after the join.
+    /// </summary>
+    [Key(2)] public ImmutableArray<string> Names { get; init; } = [];
+}
+
+/// <summary>It has left.</summary>
+[MessagePackObject]
+public sealed record DetachRequest
+{
+    [Key(0)] public string Endpoint { get; init; } = "";
+}
+
+/// <summary>What a node says of the networks that it can give tasks.</summary>
+[MessagePackObject]
+public sealed record NodeNetworking
+{
+    /// <summary>Why it can give none now, and what to do; empty when it can.</summary>
+    [Key(0)] public string Error { get; init; } = "";
+
+    /// <summary>IP address for the traffic between nodes; empty: the one that the managers see.</summary>
+    [Key(1)] public string DataAddress { get; init; } = "";
+
+    /// <summary>Of WireGuard; empty: it cannot encrypt.</summary>
+    [Key(2)] public string PublicKey { get; init; } = "";
+
+    /// <summary>Published ports that lead to no task there, each with why: <c>tcp/80 nginx (812)</c> has it.</summary>
+    [Key(3)] public ImmutableArray<string> TakenPorts { get; init; } = [];
+
+    /// <summary>IPv4 prefixes that the host has routes or addresses in, without default routes.</summary>
+    [Key(4)] public ImmutableArray<string> Routes { get; init; } = [];
+
+    /// <summary>The node understands <see cref="RoutedNetwork.ExtraSubnets"/>.</summary>
+    [Key(5)] public bool SupportsExtraSubnets { get; init; }
+
+    /// <summary>
+    /// Why the proxy does not run, or what it cannot use; empty if it works or is not needed. Unlike
+    /// <see cref="Error"/>, it does not keep tasks off the node.
+    /// </summary>
+    [Key(6)] public string ProxyError { get; init; } = "";
+}

@@ -1,0 +1,166 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>A network that tasks on all nodes can join. Only its subnets and its sharing change.</summary>
+[MessagePackObject]
+public sealed record SwarmNetwork : IStoreObject, INamespaced
+{
+    [Key(0)] public required NetworkId Id { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public required NetworkSpec Spec { get; init; }
+
+    /// <summary>1, 2, …: names it in the rules of the nodes; never given twice.</summary>
+    [Key(3)] public int Number { get; init; }
+
+    /// <summary><c>10.0.1.0/24</c>; shares no address with that of another network. Empty: not ours to give.</summary>
+    [Key(4)] public string Subnet { get; init; } = "";
+
+    /// <summary>An address of the subnet that no task gets.</summary>
+    [Key(5)] public string Gateway { get; init; } = "";
+
+    /// <summary>
+    /// Every overlay network has one, so that published ports answer over IPv6; see <see cref="NetworkSpec.Ipv6"/>.
+    /// </summary>
+    [Key(6)] public string Subnet6 { get; init; } = "";
+
+    [Key(7)] public string Gateway6 { get; init; } = "";
+
+    /// <summary>IPv4 subnets added as the network grew, oldest first. They share <see cref="Gateway"/>.</summary>
+    [Key(8)] public ImmutableArray<string> ExtraSubnets { get; init; } = [];
+
+    [Key(9)] public string Namespace { get; init; } = "";
+
+    /// <summary>Other namespaces whose services may join it; as stored, in ordinal order.</summary>
+    [Key(10)] public ImmutableArray<string> SharedWith { get; init; } = [];
+
+    public string Key => Id.Value;
+
+    public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
+
+    /// <summary>Every namespace uses the ingress network, on which tasks do not reach each other.</summary>
+    public bool IsVisibleIn(string space) => space == Namespace || Spec.Ingress || SharedWith.Contains(space);
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>A network as its user wrote it.</summary>
+[MessagePackObject]
+public sealed record NetworkSpec
+{
+    /// <summary>The only driver whose networks span the nodes.</summary>
+    public const string Overlay = "overlay";
+
+    /// <summary>Its traffic may leave a host only encrypted, unless the value is <c>false</c>.</summary>
+    public const string Encryption = "encrypted";
+
+    [Key(0)] public required string Name { get; init; }
+
+    [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
+
+    /// <summary>Another one than <see cref="Overlay"/> is the engine's of each node, see <see cref="ConfigFrom"/>.
+    /// </summary>
+    [Key(2)] public string Driver { get; init; } = Overlay;
+
+    [Key(3)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
+
+    /// <summary>Its tasks reach nothing outside; published ports still reach them.</summary>
+    [Key(4)] public bool Internal { get; init; }
+
+    /// <summary>Containers that are no tasks may join it.</summary>
+    [Key(5)] public bool Attachable { get; init; }
+
+    /// <summary>The network of tasks that publish ports and name no network; one at most.</summary>
+    [Key(6)] public bool Ingress { get; init; }
+
+    /// <summary>Names stand for IPv6 addresses too, and people see them.</summary>
+    [Key(7)] public bool Ipv6 { get; init; }
+
+    /// <summary>What was asked for; the subnets that it got are the network's.</summary>
+    [Key(8)] public ImmutableArray<AddressPool> Pools { get; init; } = [];
+
+    /// <summary>Name of a network of each node's engine that holds the settings; empty for overlay networks.</summary>
+    [Key(9)] public string ConfigFrom { get; init; } = "";
+
+    /// <summary>Its traffic may leave a host only encrypted.</summary>
+    public bool IsEncrypted => Driver == Overlay
+        && Options.TryGetValue(Encryption, out var value) && !value.Equals("false", StringComparison.OrdinalIgnoreCase);
+}
+
+/// <summary>Where a network's addresses come from. Empty parts are chosen by the managers.</summary>
+[MessagePackObject]
+public sealed record AddressPool
+{
+    /// <summary><c>10.0.1.0/24</c></summary>
+    [Key(0)] public string Subnet { get; init; } = "";
+
+    /// <summary>A part of the subnet; tasks get addresses of it only.</summary>
+    [Key(1)] public string Range { get; init; } = "";
+
+    [Key(2)] public string Gateway { get; init; } = "";
+
+    /// <summary>Addresses of the subnet that are others' already, by a name for each: nobody gets them.</summary>
+    [Key(3)] public ImmutableSortedDictionary<string, string> Reserved { get; init; } = StringMap.Empty;
+}
+
+/// <summary>How the tasks of a service join a network.</summary>
+[MessagePackObject]
+public sealed record NetworkAttachment
+{
+    /// <summary>
+    /// Id of a <see cref="SwarmNetwork"/>, or one of the node's own networks: <see cref="NodeNetworks"/>.
+    /// </summary>
+    [Key(0)] public required string Network { get; init; }
+
+    /// <summary>More names of the service there.</summary>
+    [Key(1)] public ImmutableArray<string> Aliases { get; init; } = [];
+
+    [Key(2)] public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
+}
+
+/// <summary>Networks that every node has, of its own.</summary>
+public static class NodeNetworks
+{
+    public const string Host = "host";
+    public const string Bridge = "bridge";
+    public const string None = "none";
+
+    public static bool Has(string name) => name is Host or Bridge or None;
+}
+
+/// <summary>The addresses that a task or a service has on a network.</summary>
+[MessagePackObject]
+public sealed record NetworkAddress
+{
+    [Key(0)] public required NetworkId Network { get; init; }
+
+    [Key(1)] public required string Address { get; init; }
+
+    /// <summary>Empty where the network has no IPv6.</summary>
+    [Key(2)] public string Address6 { get; init; } = "";
+}
+
+/// <summary>A container that an engine's user put on an attachable network; it is no task.</summary>
+[MessagePackObject]
+public sealed record AttachedContainer : IStoreObject
+{
+    /// <summary>The id of its end of the network, as the engine has it.</summary>
+    [Key(0)] public required string Endpoint { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public required NodeId NodeId { get; init; }
+
+    [Key(3)] public required NetworkAddress Address { get; init; }
+
+    /// <summary>Its DNS names on the network, the container's name first.</summary>
+    [Key(4)] public ImmutableArray<string> Names { get; init; } = [];
+
+    public string Key => Endpoint;
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}

@@ -1,0 +1,245 @@
+using MessagePack;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>A host of the cluster.</summary>
+[MessagePackObject]
+public sealed record Node : IStoreObject
+{
+    [Key(0)] public required NodeId Id { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public NodeSpec Spec { get; init; } = new();
+
+    /// <summary>As the node last described itself.</summary>
+    [Key(3)] public NodeDescription Description { get; init; } = new();
+
+    [Key(4)] public NodeStatus Status { get; init; } = new();
+
+    /// <summary>Where other nodes reach this manager, <c>ip:port</c>; empty for a worker.</summary>
+    [Key(5)] public string ManagerAddress { get; init; } = "";
+
+    /// <summary>1, 2, …: its place in the networks, the lowest that was free; 0 until it has one.</summary>
+    [Key(6)] public int Number { get; init; }
+
+    /// <summary>Null until an agent that can follow a CA rotation has connected.</summary>
+    [Key(7)] public NodeTls? Tls { get; init; }
+
+    public string Key => Id.Value;
+
+    /// <summary>Hosts may share a hostname.</summary>
+    public string? UniqueName => null;
+
+    /// <summary>Its daemon has a session with the leader, or had one a moment ago.</summary>
+    public bool IsReady => Status.State == NodeState.Ready;
+
+    /// <summary>What ran on it counts as lost.</summary>
+    public bool IsDown => Status.State == NodeState.Down;
+
+    /// <summary>It may be given new tasks.</summary>
+    public bool TakesTasks => IsAvailable && !Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
+
+    /// <summary>It is ready and active, and its runtime works.</summary>
+    public bool IsAvailable =>
+        IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+public enum NodeRole
+{
+    Worker = 0,
+    Manager = 1,
+}
+
+public enum Availability
+{
+    Active = 0,
+    Pause = 1,
+    Drain = 2,
+}
+
+/// <summary>What the operators want of a node.</summary>
+[MessagePackObject]
+public sealed record NodeSpec
+{
+    [Key(0)] public string Name { get; init; } = "";
+
+    /// <summary>Set by managers only; constraints see them as <c>node.labels.*</c>.</summary>
+    [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
+
+    [Key(2)] public NodeRole Role { get; init; }
+
+    [Key(3)] public Availability Availability { get; init; }
+}
+
+/// <summary>What a node says of itself.</summary>
+[MessagePackObject]
+public sealed record NodeDescription
+{
+    /// <summary>The <see cref="Runtime"/> of a node that runs tasks as processes.</summary>
+    public const string ProcessRuntime = "process";
+
+    [Key(0)] public string Hostname { get; init; } = "";
+
+    [Key(1)] public Platform Platform { get; init; } = new();
+
+    [Key(2)] public NodeResources Resources { get; init; } = new();
+
+    /// <summary>Version of the runtime that starts tasks there.</summary>
+    [Key(3)] public string EngineVersion { get; init; } = "";
+
+    /// <summary>Set by the host's administrator; constraints see them as <c>engine.labels.*</c>.</summary>
+    [Key(4)] public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
+
+    /// <summary><c>Volume/local</c>, <c>Network/bridge</c>, <c>Log/json-file</c>.</summary>
+    [Key(5)] public ImmutableArray<string> Plugins { get; init; } = [];
+
+    /// <summary><c>docker</c> or <c>process</c>.</summary>
+    [Key(6)] public string Runtime { get; init; } = "";
+
+    /// <summary>Why the runtime cannot start tasks now; empty when it can. Such a node gets no new tasks.</summary>
+    [Key(7)] public string RuntimeError { get; init; } = "";
+
+    /// <summary>Version of swarmnet.</summary>
+    [Key(8)] public string DaemonVersion { get; init; } = "";
+
+    /// <summary>Images that are present: ids, and references with and without their tags.</summary>
+    [Key(9)] public ImmutableArray<string> Images { get; init; } = [];
+
+    /// <summary>Of <see cref="Resources"/>: kept back for the host itself, by its administrator.</summary>
+    [Key(10)] public NodeResources Reserved { get; init; } = new();
+
+    /// <summary>null: a version of swarmnet that knows no networks.</summary>
+    [Key(11)] public NodeNetworking? Networking { get; init; }
+
+    /// <summary>Of its version of swarmnet.</summary>
+    [Key(12)] public AgentAbilities Abilities { get; init; }
+
+    /// <summary>Null if there is nothing to report.</summary>
+    [Key(13)] public VolumeInventory? Volumes { get; init; }
+
+    /// <summary>Else the images of its tasks are programs of the host.</summary>
+    public bool RunsImages => Runtime == "docker";
+}
+
+/// <summary>What tasks may ask for that not every version of swarmnet on their node understands.</summary>
+[Flags]
+public enum AgentAbilities
+{
+    None = 0,
+
+    /// <summary>It knows a service's <see cref="PullPolicy"/>; else it pulls what is missing.</summary>
+    PullPolicies = 1,
+
+    /// <summary>It gives its tasks secrets and configs; else they would start without them.</summary>
+    TaskFiles = 2,
+
+    /// <summary>It fills in templates with conditions; else such a task fails.</summary>
+    Conditions = 4,
+
+    /// <summary>It runs probes and fences exclusive tasks. Released together with <see cref="Conditions"/>.</summary>
+    ProbesAndFencing = Conditions,
+
+    /// <summary>It verifies, reports and removes volumes.</summary>
+    Volumes = 8,
+
+    /// <summary>It applies <see cref="ContainerSpec.NoNewPrivileges"/>.</summary>
+    NoNewPrivileges = 512,
+
+    /// <summary>Its DNS server supports <see cref="ServiceOptions.PublishNotReady"/>.</summary>
+    PublishNotReady = 64,
+
+    /// <summary>It applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
+    TaskSockets = 1024,
+
+    /// <summary>It separates the volumes and networks of namespaces, and applies the whole security context.</summary>
+    Teams = 4096,
+
+    /// <summary>It follows <see cref="TrustSettings"/>.</summary>
+    CaRotation = 2048,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Privileged"/>.</summary>
+    AllowsPrivileged = 8192,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Devices"/>.</summary>
+    AllowsDevices = 16384,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.HostPid"/>.</summary>
+    AllowsHostPid = 32768,
+
+    /// <summary>It runs the proxy for domains and the mesh, and enforces network policies.</summary>
+    Gateway = 65536,
+
+    /// <summary>It runs init containers and sidecars, and supports scratch volumes and secrets as variables.</summary>
+    Pods = 131072,
+
+    /// <summary>It resolves and balances service names.</summary>
+    ServiceNames = 262144,
+
+    /// <summary>It moves, backs up and restores volumes.</summary>
+    VolumeTransfers = 524288,
+
+    /// <summary>It sends a <see cref="UsageReport"/> periodically.</summary>
+    UsageReports = 1048576,
+
+    /// <summary>Its proxy holds requests for services that are scaled to zero.</summary>
+    Activation = 2097152,
+
+    /// <summary>It runs plugins, and reports those that are installed.</summary>
+    Plugins = 4194304,
+
+    /// <summary>It waits for the values of secrets with a driver; else tasks would get empty files.</summary>
+    SecretDrivers = 8388608,
+
+    /// <summary>It enforces the downtime limit of a backup, and records the identity of volume copies.</summary>
+    DataSafety = 16777216,
+}
+
+public enum NodeState
+{
+    Unknown = 0,
+    Down = 1,
+    Ready = 2,
+    Disconnected = 3,
+}
+
+[MessagePackObject]
+public sealed record NodeStatus
+{
+    [Key(0)] public NodeState State { get; init; }
+
+    [Key(1)] public string Message { get; init; } = "";
+
+    /// <summary>IP address the manager sees the node under.</summary>
+    [Key(2)] public string Address { get; init; } = "";
+
+    /// <summary>When the state was last changed.</summary>
+    [Key(3)] public DateTimeOffset Since { get; init; }
+
+    /// <summary>The node is down, and does not respond through the overlay network either.</summary>
+    [Key(4)] public bool IsDataPathDown { get; init; }
+
+    /// <summary>The node stopped its tasks and left the cluster.</summary>
+    public bool HasLeft => State == NodeState.Down && Message.StartsWith(Left, StringComparison.Ordinal);
+
+    /// <summary>Silent for so long that it has stopped its exclusive tasks by itself.</summary>
+    public bool IsFenced => State == NodeState.Down && Message.EndsWith(Fenced, StringComparison.Ordinal);
+
+    /// <summary>In words, which managers of earlier versions keep, too.</summary>
+    public NodeStatus AsFenced() => this with { Message = Message + Fenced };
+
+    /// <summary>
+    /// Its host has ended the session before it fell silent: exclusive tasks may run there with nobody to stop them.
+    /// </summary>
+    public bool HasNoDaemon => Message.EndsWith(WithoutDaemon, StringComparison.Ordinal);
+
+    public const string Left = "left";
+
+    public const string WithoutDaemon = "its daemon has stopped";
+
+    private const string Fenced = "; it has stopped its exclusive tasks";
+}

@@ -1,0 +1,35 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// The nodes on which the slots of a service ran last, for data that has no <see cref="Volume"/>, such as bind mounts.
+/// It outlives the tasks and the service.
+/// </summary>
+[MessagePackObject]
+public sealed record PlacementRecord : IStoreObject
+{
+    /// <summary>Qualified by its namespace. Users cannot delete a record, so it keeps no namespace in use.</summary>
+    [Key(0)] public required string ServiceName { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>Node ids, from slot 1; empty for a slot that has not run.</summary>
+    [Key(2)] public ImmutableArray<string> Nodes { get; init; } = [];
+
+    /// <summary>Null unless the service has project paths.</summary>
+    [Key(3)] public PathHome? Home { get; init; }
+
+    public string Namespace => ServiceName[..Math.Max(0, ServiceName.IndexOf('/', StringComparison.Ordinal))];
+
+    public string PlainName => ServiceName[(ServiceName.IndexOf('/', StringComparison.Ordinal) + 1)..];
+
+    public string Key => ServiceName;
+
+    public string? UniqueName => null;
+
+    public NodeId? NodeOf(int slot) =>
+        Nodes.ElementAtOrDefault(slot - 1) is { Length: > 0 } id ? new NodeId(id) : null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}

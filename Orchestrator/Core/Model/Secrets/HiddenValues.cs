@@ -1,0 +1,55 @@
+using System.Globalization;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// Where a container's settings contain secrets. The agent stores it as a container label, from which the API knows
+/// what to remove from an engine's responses.
+/// </summary>
+public sealed record HiddenValues
+{
+    public const string Label = "swarmnet.hidden";
+
+    /// <summary>Shown in place of a value.</summary>
+    public const string Placeholder = "<hidden>";
+
+    private const string VariableTag = "env:", CommandTag = "command:", ArgumentTag = "args:", ProbeTag = "probes";
+
+    public ImmutableArray<string> Variables { get; init; } = [];
+
+    /// <summary>Indexes into <see cref="ContainerSpec.Command"/>.</summary>
+    public ImmutableArray<int> Command { get; init; } = [];
+
+    /// <summary>Indexes into <see cref="ContainerSpec.Args"/>.</summary>
+    public ImmutableArray<int> Args { get; init; } = [];
+
+    /// <summary>The arguments of a probe contain a secret, so those of no exec may be shown.</summary>
+    public bool InProbes { get; init; }
+
+    public static HiddenValues Parse(string label)
+    {
+        var words = label.Split(' ');
+        return new HiddenValues
+        {
+            Variables = [.. Values(VariableTag).Select(name => Uri.UnescapeDataString(name))],
+            Command = Indexes(CommandTag),
+            Args = Indexes(ArgumentTag),
+            InProbes = words.Contains(ProbeTag),
+        };
+
+        IEnumerable<string> Values(string tag) =>
+            words.Where(word => word.StartsWith(tag, StringComparison.Ordinal)).Select(word => word[tag.Length..]);
+
+        ImmutableArray<int> Indexes(string tag) =>
+        [
+            .. Values(tag).Select(text => int.TryParse(text, CultureInfo.InvariantCulture, out var index) ? index : -1)
+                .Where(index => index >= 0),
+        ];
+    }
+
+    /// <returns>empty if nothing is hidden</returns>
+    public string ToLabel() => string.Join(' ', Variables.Select(name => VariableTag + Uri.EscapeDataString(name))
+        .Concat(Command.Select(index => $"{CommandTag}{index}"))
+        .Concat(Args.Select(index => $"{ArgumentTag}{index}"))
+        .Concat(InProbes ? [ProbeTag] : []));
+}

@@ -1,0 +1,47 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// A label of the service: of each slot one task runs at most, even when its node is cut off. A node that no leading
+/// manager answers stops such tasks by itself, and the managers replace them only after that.
+/// </summary>
+public static class Exclusiveness
+{
+    /// <summary>How long such a task runs on after the last question that a leading manager has answered.</summary>
+    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
+
+    /// <summary>For a node that is busy when the time has come, beside the grace period of the stop.</summary>
+    public static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
+
+    /// <summary>Two tasks of a slot must never run at once, with or without a fence.</summary>
+    public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
+
+    /// <summary>The user has asked for the fence.</summary>
+    public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsImplied(spec);
+
+    /// <summary>The labels without a fence that the user has not asked for.</summary>
+    public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>
+        IsImplied(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
+
+    public static bool IsStatefulSet(ServiceSpec spec) => spec.Labels.TryGetValue(WorkloadLabels.Origin, out var origin)
+        && origin.StartsWith("StatefulSet/", StringComparison.Ordinal);
+
+    /// <summary>
+    /// Clients before 0.4 make every StatefulSet without a claim exclusive. Later ones always give such a set
+    /// <see cref="ServiceOptions.Reschedule"/>.
+    /// </summary>
+    private static bool IsImplied(ServiceSpec spec) => IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)
+        && !spec.Template.AllMounts().Any(
+            mount => mount is { Type: MountType.Volume, Volume: null or { Driver: null } });
+
+    internal static string? Conflict(ServiceSpec spec) =>
+        spec.Update?.Order == UpdateOrder.StartFirst ? StartFirstError("UpdateConfig")
+        : spec.Rollback?.Order == UpdateOrder.StartFirst ? StartFirstError("RollbackConfig")
+        : null;
+
+    private static string StartFirstError(string field) =>
+        $"{field}.Order: start-first briefly runs two tasks in a slot, but label {ServiceOptions.Exclusive.Label} "
+        + "allows only one: use stop-first, or remove the label";
+}

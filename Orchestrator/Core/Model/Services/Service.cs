@@ -1,0 +1,122 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>What a user wants to run, and the system's notes about it.</summary>
+[MessagePackObject]
+public sealed record Service : IStoreObject, INamespaced
+{
+    [Key(0)] public required ServiceId Id { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public required ServiceSpec Spec { get; init; }
+
+    /// <summary>Number of the revision that holds <see cref="Spec"/>: 1, 2, … for each accepted change.</summary>
+    [Key(3)] public ulong Revision { get; init; } = 1;
+
+    /// <summary>
+    /// The revision whose template and endpoint equal the current ones: a task of another one is out of date.
+    /// </summary>
+    [Key(4)] public ulong TemplateRevision { get; init; } = 1;
+
+    /// <summary>The revision that a rollback returns to; null when there is none.</summary>
+    [Key(5)] public ulong? PreviousRevision { get; init; }
+
+    [Key(6)] public UpdateStatus? UpdateStatus { get; init; }
+
+    /// <summary>
+    /// Registry credentials as the client sent them (base64url JSON). A secret: never shown, never logged.
+    /// </summary>
+    [Key(7)] public string RegistryAuth { get; init; } = "";
+
+    /// <summary>One for each network, unless names are to stand for the tasks themselves.</summary>
+    [Key(8)] public ImmutableArray<NetworkAddress> VirtualAddresses { get; init; } = [];
+
+    /// <summary>The ports that are published on every node, each with its number, chosen or asked for.</summary>
+    [Key(9)] public ImmutableArray<PortConfig> IngressPorts { get; init; } = [];
+
+    /// <summary><see cref="RegistryAuth"/> before the last change: a rollback may need those of another registry.
+    /// </summary>
+    [Key(10)] public string PreviousRegistryAuth { get; init; } = "";
+
+    /// <summary>Null for services that are no jobs.</summary>
+    [Key(11)] public JobStatus? Job { get; init; }
+
+    public string Key => Id.Value;
+
+    public string Namespace => Spec.Namespace;
+
+    public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>One state of a service's spec, stored once and never changed. Tasks and history point to it.</summary>
+[MessagePackObject]
+public sealed record ServiceRevision : IStoreObject
+{
+    [Key(0)] public required ServiceId ServiceId { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public required ulong Number { get; init; }
+
+    [Key(3)] public required ServiceSpec Spec { get; init; }
+
+    /// <summary>The author: a user's name, or <c>hook ID</c>. Empty in a cluster without users.</summary>
+    [Key(4)] public string MadeBy { get; init; } = "";
+
+    public string Key => KeyOf(ServiceId, Number);
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+
+    /// <summary>Keys of one service are neighbours in ordinal order, oldest first.</summary>
+    public static string KeyOf(ServiceId service, ulong number) => $"{service.Value}/{number:x16}";
+}
+
+/// <summary>How far a rolling update is.</summary>
+[MessagePackObject]
+public sealed record UpdateStatus
+{
+    [Key(0)] public UpdateState State { get; init; }
+
+    [Key(1)] public DateTimeOffset? StartedAt { get; init; }
+
+    [Key(2)] public DateTimeOffset? CompletedAt { get; init; }
+
+    [Key(3)] public string Message { get; init; } = "";
+
+    /// <summary>
+    /// The <see cref="Service.TemplateRevision"/> before it: known to work, so that an update that fails leads back
+    /// there. Null under an older leader.
+    /// </summary>
+    [Key(4)] public ulong? From { get; init; }
+
+    /// <summary>Slots that had a task to replace when it began: failures count against these.</summary>
+    [Key(5)] public int Slots { get; init; }
+
+    /// <summary>So many are replaced before it waits for somebody's word; 0: it waits for nobody.</summary>
+    [Key(6)] public int Canary { get; init; }
+
+    /// <summary>It is paused because new tasks failed.</summary>
+    [Key(7)] public bool HasFailed { get; init; }
+
+    /// <summary>Tasks are being replaced, or will be.</summary>
+    public bool IsUnderWay => State is UpdateState.Updating or UpdateState.RollbackStarted;
+
+    /// <summary>Too many new tasks failed: what runs stays as it is until somebody decides.</summary>
+    public bool IsPaused => State is UpdateState.Paused or UpdateState.RollbackPaused;
+}
+
+public enum UpdateState
+{
+    Updating = 0,
+    Paused = 1,
+    Completed = 2,
+    RollbackStarted = 3,
+    RollbackPaused = 4,
+    RollbackCompleted = 5,
+}

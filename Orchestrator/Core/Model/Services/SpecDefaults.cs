@@ -1,0 +1,46 @@
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// Specs with what absence means filled in: for readers who ask for it, and to tell whether two specs mean the same.
+/// </summary>
+internal static class SpecDefaults
+{
+    /// <summary>What <c>insertDefaults=true</c> shows. Never write it back: defaults would become settings.</summary>
+    public static ServiceSpec Insert(ServiceSpec spec) => spec with
+    {
+        Template = Insert(spec.Template),
+        Update = Insert(spec.Update),
+        Rollback = Insert(spec.Rollback),
+        Endpoint = Insert(spec.Endpoint),
+    };
+
+    public static TaskTemplate Insert(TaskTemplate template) => template with
+    {
+        Container = template.Container with
+        {
+            StopGracePeriod = template.Container.StopGracePeriod ?? Defaults.StopGracePeriod,
+            Dns = template.Container.Dns ?? new DnsConfig(),
+        },
+        Resources = template.Resources ?? new ResourceRequirements(),
+        Restart = Insert(template.Restart),
+        Placement = template.Placement ?? new Placement(),
+    };
+
+    public static EndpointSpec Insert(EndpointSpec? endpoint) =>
+        (endpoint ?? new EndpointSpec()) with { Mode = endpoint?.Mode ?? EndpointMode.VirtualIp };
+
+    private static RestartPolicy Insert(RestartPolicy? policy) => new()
+    {
+        Condition = policy?.Condition ?? RestartCondition.Any,
+        Delay = policy?.Delay ?? Defaults.RestartDelay,
+        MaxAttempts = policy?.MaxAttempts ?? 0,
+        Window = policy?.Window,
+    };
+
+    private static UpdatePolicy Insert(UpdatePolicy? policy) => (policy ?? new UpdatePolicy()) with
+    {
+        FailureAction = policy?.FailureAction ?? FailureAction.Pause,
+        Monitor = policy?.Monitor ?? Defaults.UpdateMonitor,
+        Order = policy?.Order ?? UpdateOrder.StopFirst,
+    };
+}

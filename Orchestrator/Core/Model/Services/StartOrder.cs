@@ -1,0 +1,56 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>What another service must have come to before a task starts.</summary>
+public enum StartCondition
+{
+    /// <summary>One of its tasks was started.</summary>
+    Started = 0,
+
+    /// <summary>One of its tasks runs, and is healthy where that is checked.</summary>
+    Healthy = 1,
+
+    /// <summary>All of its tasks came to their end without an error.</summary>
+    Completed = 2,
+}
+
+/// <param name="Service">name or id</param>
+public readonly record struct StartAfter(string Service, StartCondition Condition);
+
+/// <summary>
+/// Parses the services that tasks wait for before they start:
+/// <c>swarmnet.depends-on=SERVICE[:started|:healthy|:completed],…</c>
+/// </summary>
+public static class StartOrder
+{
+    private const int MaxServices = 16;
+
+    private static readonly string[] Conditions = ["started", "healthy", "completed"];
+
+    internal static OptionType<ImmutableArray<StartAfter>> Type =>
+        new("service", Parse) { Empty = [], IsLenient = true, FlagKind = FlagKind.List };
+
+    public static string Word(StartCondition condition) => Conditions[(int)condition];
+
+    private static ParsedValue<ImmutableArray<StartAfter>> Parse(string text)
+    {
+        var parts = Parts(text).ToArray();
+        var expected = parts.Length > MaxServices ? $"at most {MaxServices} services"
+            : parts.Any(part => part.Service.Length == 0 || part.Condition < 0)
+                ? "a comma-separated list of SERVICE, SERVICE:healthy or SERVICE:completed"
+                : null;
+        return new(
+            [.. parts.Select(part => new StartAfter(part.Service, (StartCondition)Math.Max(0, part.Condition)))],
+            expected);
+    }
+
+    private static IEnumerable<(string Service, int Condition)> Parts(string text)
+    {
+        foreach (var part in text.Split(',', StringSplitOptions.TrimEntries))
+        {
+            var colon = part.IndexOf(':', StringComparison.Ordinal);
+            yield return colon < 0 ? (part, 0) : (part[..colon], Array.IndexOf(Conditions, part[(colon + 1)..]));
+        }
+    }
+}

@@ -1,0 +1,336 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>What a node's agent says on its session stream. One record a frame.</summary>
+[Union(0, typeof(AgentHello))]
+[Union(1, typeof(AgentHeartbeat))]
+[Union(2, typeof(AgentStatusReport))]
+[Union(3, typeof(AgentDescription))]
+[Union(4, typeof(NetworkReceipt))]
+[Union(5, typeof(UsageReport))]
+[Union(6, typeof(ActivationRequest))]
+public abstract record AgentMessage;
+
+/// <summary>First frame of a session.</summary>
+[MessagePackObject]
+public sealed record AgentHello : AgentMessage
+{
+    [Key(0)] public NodeDescription Description { get; init; } = new();
+
+    /// <summary>Secrets and configs that it has from an earlier session: they need not be sent again.</summary>
+    [Key(1)] public ImmutableArray<FileId> Files { get; init; } = [];
+
+    /// <summary>The agent can read a <see cref="StreamInvitation"/>.</summary>
+    [Key(2)] public bool SupportsStreams { get; init; }
+
+    /// <summary>Null from an agent that cannot follow a CA rotation. A change starts a new session.</summary>
+    [Key(3)] public NodeTls? Tls { get; init; }
+}
+
+/// <summary>Sent once in each period that <see cref="SessionSettings"/> names.</summary>
+[MessagePackObject]
+public sealed record AgentHeartbeat : AgentMessage;
+
+/// <summary>The newest status of each task that changed since the last report.</summary>
+[MessagePackObject]
+public sealed record AgentStatusReport : AgentMessage
+{
+    /// <summary>Counts up within a session; <see cref="StatusReceipt"/> names the last one that is durable.</summary>
+    [Key(0)] public ulong Number { get; init; }
+
+    [Key(1)] public ImmutableArray<TaskStatusUpdate> Updates { get; init; } = [];
+}
+
+[MessagePackObject]
+public sealed record TaskStatusUpdate
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    [Key(1)] public required TaskStatus Status { get; init; }
+}
+
+/// <summary>The node describes itself anew: engine stopped or back, resources or labels changed.</summary>
+[MessagePackObject]
+public sealed record AgentDescription : AgentMessage
+{
+    [Key(0)] public NodeDescription Description { get; init; } = new();
+}
+
+/// <summary>What a manager says on a session stream.</summary>
+[Union(0, typeof(SessionSettings))]
+[Union(1, typeof(AssignmentSet))]
+[Union(2, typeof(StatusReceipt))]
+[Union(3, typeof(LogRequest))]
+[Union(4, typeof(LogCancel))]
+[Union(5, typeof(NodeRemoved))]
+[Union(6, typeof(NetworkSet))]
+[Union(7, typeof(TaskFileSet))]
+[Union(8, typeof(VolumeRemovalSet))]
+[Union(9, typeof(StreamInvitation))]
+[Union(10, typeof(TaskTokenSet))]
+[Union(11, typeof(PluginSet))]
+public abstract record ManagerMessage;
+
+/// <summary>First frame of a session, and again whenever something in it changes.</summary>
+[MessagePackObject]
+public sealed record SessionSettings : ManagerMessage
+{
+    [Key(0)] public TimeSpan HeartbeatPeriod { get; init; } = Defaults.HeartbeatPeriod;
+
+    /// <summary>Every manager's <c>ip:port</c>, for the next connection.</summary>
+    [Key(1)] public ImmutableArray<string> Managers { get; init; } = [];
+
+    /// <summary>
+    /// The role that the managers want of this node: a certificate of another one is to be renewed. null = unsaid.
+    /// </summary>
+    [Key(2)] public NodeRole? Role { get; init; }
+
+    /// <summary>Of the managers' group; another one after a restore or a recovery by force. 0 = unsaid.</summary>
+    [Key(3)] public ulong Incarnation { get; init; }
+
+    /// <summary>
+    /// In which the manager leads. Within an incarnation the one with the highest leads; others do not know that yet.
+    /// </summary>
+    [Key(4)] public ulong Term { get; init; }
+
+    /// <summary>Null in a cluster whose CA was never rotated.</summary>
+    [Key(5)] public TrustSettings? Trust { get; init; }
+
+    /// <summary>
+    /// The time between two of the agent's <see cref="UsageReport"/> messages. Zero from an older leader, which can
+    /// read neither those nor an <see cref="ActivationRequest"/>.
+    /// </summary>
+    [Key(6)] public TimeSpan UsagePeriod { get; init; }
+}
+
+/// <summary>
+/// The node's tasks: all of them (<see cref="Complete"/>), or what changed against the set numbered <see
+/// cref="AppliesTo"/>.
+/// A mismatch means a lost frame: the agent reconnects and gets a complete set.
+/// </summary>
+[MessagePackObject]
+public sealed record AssignmentSet : ManagerMessage
+{
+    [Key(0)] public bool Complete { get; init; }
+
+    [Key(1)] public ulong AppliesTo { get; init; }
+
+    [Key(2)] public ulong ResultsIn { get; init; }
+
+    /// <summary>New and changed tasks.</summary>
+    [Key(3)] public ImmutableArray<Assignment> Put { get; init; } = [];
+
+    /// <summary>Tasks that no longer exist: stop them, remove what is left of them, forget them.</summary>
+    [Key(4)] public ImmutableArray<TaskId> Removed { get; init; } = [];
+
+    /// <param name="taken">number of the last set of the session; 0 for none</param>
+    public bool Follows(ulong taken) => Complete || (taken > 0 && AppliesTo == taken);
+}
+
+/// <summary>All a node needs to run one task.</summary>
+[MessagePackObject]
+public sealed record Assignment
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    [Key(1)] public required ServiceId ServiceId { get; init; }
+
+    [Key(2)] public string ServiceName { get; init; } = "";
+
+    [Key(3)] public ImmutableSortedDictionary<string, string> ServiceLabels { get; init; } = StringMap.Empty;
+
+    [Key(4)] public int Slot { get; init; }
+
+    [Key(5)] public required NodeId NodeId { get; init; }
+
+    /// <summary>Hold in <see cref="TaskState.Ready"/>, run to <see cref="TaskState.Running"/>, or stop.</summary>
+    [Key(6)] public TaskState Desired { get; init; }
+
+    /// <summary>What the managers know already; the agent reports only what goes beyond it.</summary>
+    [Key(7)] public TaskStatus Known { get; init; } = new();
+
+    [Key(8)] public required TaskTemplate Template { get; init; }
+
+    /// <summary>Ports to bind on the host.</summary>
+    [Key(9)] public ImmutableArray<PortConfig> HostPorts { get; init; } = [];
+
+    /// <summary>A secret: never logged. Only until there is a container.</summary>
+    [Key(10)] public string RegistryAuth { get; init; } = "";
+
+    /// <summary>Units of generic resources that are this task's own.</summary>
+    [Key(11)] public ImmutableArray<GenericResource> Granted { get; init; } = [];
+
+    /// <summary>The tasks that it shares network or volumes of.</summary>
+    [Key(12)] public ImmutableArray<SharedTask> Shared { get; init; } = [];
+
+    /// <summary>The first one leads outside, when any does.</summary>
+    [Key(13)] public ImmutableArray<AssignedNetwork> Networks { get; init; } = [];
+
+    /// <summary>One of <see cref="NodeNetworks"/>, when that was asked for.</summary>
+    [Key(14)] public string NodeNetwork { get; init; } = "";
+
+    /// <summary>Ports that every node passes on to it; nothing is bound for them on its host.</summary>
+    [Key(15)] public ImmutableArray<PortConfig> IngressPorts { get; init; } = [];
+
+    [Key(16)] public PullPolicy Pull { get; init; }
+
+    /// <summary>Volumes that hold data: the task does not start if one is missing.</summary>
+    [Key(17)] public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(18)] public string Namespace { get; init; } = "";
+
+    [Key(19)] public HostRestrictions Restrictions { get; init; }
+
+    /// <summary>Unlike most fields, it can change while the task runs.</summary>
+    [Key(20)] public PortDetection PortDetection { get; init; }
+
+    /// <summary>The declared ports for domains and the mesh. A starting task is awaited on them.</summary>
+    [Key(21)] public ImmutableArray<int> HttpPorts { get; init; } = [];
+
+    /// <inheritdoc cref="NodeStatus.Address"/>
+    [Key(22)] public string NodeAddress { get; init; } = "";
+
+    /// <summary>Changes while the task runs. The node resumes the task when it becomes null.</summary>
+    [Key(23)] public Suspension? Suspension { get; init; }
+
+    /// <summary>Other nodes may still send connections to the task, so a new suspension must not begin yet.</summary>
+    [Key(24)] public bool DefersSuspension { get; init; }
+
+    /// <summary>When the node restarts the main container instead of ending the task; null for never.</summary>
+    [Key(25)] public RestartPolicy? InPlaceRestart { get; init; }
+
+    /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
+    public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
+}
+
+/// <summary>
+/// Secrets and configs of the node's tasks, as a difference to those that its agent has. What a task needs comes before
+/// the task. Only for agents with <see cref="AgentAbilities.TaskFiles"/>.
+/// </summary>
+[MessagePackObject]
+public sealed record TaskFileSet : ManagerMessage
+{
+    [Key(0)] public ImmutableArray<TaskFileContent> Put { get; init; } = [];
+
+    /// <summary>No task of the node needs them any more: to be forgotten.</summary>
+    [Key(1)] public ImmutableArray<FileId> Removed { get; init; } = [];
+
+    /// <summary>Sent after their tasks. Only for agents with <see cref="AgentAbilities.SecretDrivers"/>.</summary>
+    [Key(2)] public ImmutableArray<ProvidedSecret> Provided { get; init; } = [];
+}
+
+/// <summary>What is in a secret or config: never logged, and kept in memory only.</summary>
+[MessagePackObject]
+public sealed record TaskFileContent
+{
+    [Key(0)] public required FileId Id { get; init; }
+
+    [Key(1)] public ReadOnlyMemory<byte> Data { get; init; }
+
+    /// <summary>The data holds templates, which are filled in for each task.</summary>
+    [Key(2)] public bool IsTemplate { get; init; }
+
+    /// <summary>If not empty, the name of a plugin: there is no data, and each task gets its own value.</summary>
+    [Key(3)] public string Driver { get; init; } = "";
+}
+
+/// <summary>Every report up to this number is durable; the agent may forget those statuses.</summary>
+[MessagePackObject]
+public sealed record StatusReceipt : ManagerMessage
+{
+    [Key(0)] public ulong Number { get; init; }
+}
+
+/// <summary>Asks the agent to send logs of its tasks on a stream of their own, named by the request.</summary>
+[MessagePackObject]
+public sealed record LogRequest : ManagerMessage
+{
+    [Key(0)] public required string RequestId { get; init; }
+
+    [Key(1)] public ImmutableArray<TaskId> Tasks { get; init; } = [];
+
+    [Key(2)] public LogOptions Options { get; init; } = new();
+}
+
+/// <summary>Nobody reads that log stream any more.</summary>
+[MessagePackObject]
+public sealed record LogCancel : ManagerMessage
+{
+    [Key(0)] public required string RequestId { get; init; }
+}
+
+/// <summary>The node was removed from the cluster: stop every task, forget the cluster.</summary>
+[MessagePackObject]
+public sealed record NodeRemoved : ManagerMessage;
+
+/// <summary>Which part of a log is wanted.</summary>
+[MessagePackObject]
+public sealed record LogOptions
+{
+    [Key(0)] public bool Stdout { get; init; } = true;
+
+    [Key(1)] public bool Stderr { get; init; } = true;
+
+    [Key(2)] public bool Follow { get; init; }
+
+    /// <summary>Only lines at or after this moment.</summary>
+    [Key(3)] public DateTimeOffset? Since { get; init; }
+
+    /// <summary>Last lines of each task; -1 = all.</summary>
+    [Key(4)] public int Tail { get; init; } = -1;
+
+    /// <summary>
+    /// Not the log, but one line for each task whose text is a <see cref="ContainerStats"/> of this moment. An agent
+    /// that does not know this sends the log: ask for no lines of it.
+    /// </summary>
+    [Key(5)] public bool Use { get; init; }
+
+    /// <summary>
+    /// An init container or sidecar. A task that has none of this name gives its main container, so the manager
+    /// requests only tasks for which that is right.
+    /// </summary>
+    [Key(6)] public string Container { get; init; } = "";
+
+    [Key(7)] public bool AllContainers { get; init; }
+
+    public bool SelectsContainers => AllContainers || Container.Length > 0;
+}
+
+public enum LogStream
+{
+    Stdout = 1,
+    Stderr = 2,
+
+    /// <summary>Not from the task: why its log is incomplete.</summary>
+    System = 3,
+}
+
+/// <summary>What a node's agent says on a log stream. One record a frame.</summary>
+[Union(0, typeof(LogLine))]
+[Union(1, typeof(LogEnd))]
+public abstract record LogMessage;
+
+/// <summary>
+/// One line of one task, with its line end. A longer one than 64 KiB comes in pieces of that length; only the last of
+/// them may be shorter, and has the line end.
+/// </summary>
+[MessagePackObject]
+public sealed record LogLine : LogMessage
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    [Key(1)] public LogStream Stream { get; init; }
+
+    [Key(2)] public DateTimeOffset Timestamp { get; init; }
+
+    [Key(3)] public ReadOnlyMemory<byte> Text { get; init; }
+
+    /// <summary>The init container or sidecar that wrote it; empty for the main container.</summary>
+    [Key(4)] public string Container { get; init; } = "";
+}
+
+/// <summary>Everything that was asked for has been sent. A stream that ends without it has broken off.</summary>
+[MessagePackObject]
+public sealed record LogEnd : LogMessage;

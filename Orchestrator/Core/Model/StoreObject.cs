@@ -1,0 +1,118 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>A row of the replicated store: immutable, versioned, found by its key.</summary>
+[Union(0, typeof(Cluster))]
+[Union(1, typeof(Node))]
+[Union(2, typeof(Service))]
+[Union(3, typeof(ServiceRevision))]
+[Union(4, typeof(ServiceTask))]
+[Union(5, typeof(SwarmNetwork))]
+[Union(6, typeof(AttachedContainer))]
+[Union(7, typeof(Secret))]
+[Union(8, typeof(Config))]
+[Union(9, typeof(PageToken))]
+[Union(10, typeof(Hook))]
+[Union(11, typeof(ServiceHook))]
+[Union(12, typeof(Volume))]
+[Union(13, typeof(PlacementRecord))]
+[Union(14, typeof(StandaloneContainer))]
+[Union(15, typeof(UnplacedVolume))]
+[Union(16, typeof(StandaloneSequence))]
+[Union(17, typeof(ClusterNamespace))]
+[Union(18, typeof(User))]
+[Union(19, typeof(CustomRole))]
+[Union(20, typeof(AccessSettings))]
+[Union(21, typeof(IdentityProvider))]
+[Union(22, typeof(ServiceAccount))]
+[Union(23, typeof(GatewaySettings))]
+[Union(24, typeof(DomainCertificate))]
+[Union(25, typeof(AcmeSettings))]
+[Union(26, typeof(AcmeAccount))]
+[Union(27, typeof(InternalCa))]
+[Union(28, typeof(ServiceNameRecord))]
+[Union(29, typeof(VolumeMove))]
+[Union(30, typeof(BackupPolicy))]
+[Union(31, typeof(BackupRun))]
+[Union(32, typeof(AutoscaleRecord))]
+[Union(33, typeof(PluginRecord))]
+public interface IStoreObject
+{
+    /// <summary>Unique in its table, ordinal.</summary>
+    string Key { get; }
+
+    /// <summary>Unique in its table when not null, ignoring case.</summary>
+    string? UniqueName { get; }
+
+    ObjectMeta Meta { get; }
+
+    /// <summary>The same object with other system data.</summary>
+    IStoreObject WithMeta(ObjectMeta meta);
+}
+
+/// <summary>The tables of the store. The numbers are consecutive and stored on disk: never reuse one.</summary>
+public enum Table
+{
+    Clusters = 0,
+    Nodes = 1,
+    Services = 2,
+    Revisions = 3,
+    Tasks = 4,
+    Networks = 5,
+    Containers = 6,
+    Secrets = 7,
+    Configs = 8,
+    PageTokens = 9,
+    Hooks = 10,
+    ServiceHooks = 11,
+    Volumes = 12,
+    Placements = 13,
+    Standalones = 14,
+    UnplacedVolumes = 15,
+    StandaloneSequences = 16,
+    Namespaces = 17,
+    Users = 18,
+    Roles = 19,
+    AccessSettings = 20,
+    IdentityProviders = 21,
+    ServiceAccounts = 22,
+    GatewaySettings = 23,
+    Certificates = 24,
+    AcmeSettings = 25,
+    AcmeAccounts = 26,
+    InternalCas = 27,
+    ServiceNames = 28,
+    VolumeMoves = 29,
+    BackupPolicies = 30,
+    BackupRuns = 31,
+    Autoscalers = 32,
+    Plugins = 33,
+}
+
+/// <summary>System data of an object.</summary>
+[MessagePackObject]
+public sealed record ObjectMeta
+{
+    // UTC ticks take half the space of a DateTimeOffset, whose offset is never stored.
+    private readonly long _created;
+    private readonly long _updated;
+
+    /// <summary>The log index that wrote the object; set by Apply, whatever the proposer wrote.</summary>
+    [Key(0)] public ulong Version { get; init; }
+
+    [Key(1)] public DateTimeOffset CreatedAt { get => new(_created, TimeSpan.Zero); init => _created = value.UtcTicks; }
+
+    [Key(2)] public DateTimeOffset UpdatedAt { get => new(_updated, TimeSpan.Zero); init => _updated = value.UtcTicks; }
+
+    public static ObjectMeta New(DateTimeOffset now) => new() { CreatedAt = now, UpdatedAt = now };
+
+    public ObjectMeta Touched(DateTimeOffset now) => this with { UpdatedAt = now };
+}
+
+/// <summary>String maps in ordinal order, so that no decision depends on a hash seed.</summary>
+public static class StringMap
+{
+    public static ImmutableSortedDictionary<string, string> Empty { get; } =
+        ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+}

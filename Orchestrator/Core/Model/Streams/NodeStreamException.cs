@@ -1,0 +1,17 @@
+namespace Orchestrator.Core.Model;
+
+/// <summary>A stream could not be opened. The message follows the name of a task.</summary>
+internal sealed class NodeStreamException(string message) : Exception(message)
+{
+    public NodeStreamException(InviteOutcome outcome)
+        : this(outcome switch
+        {
+            InviteOutcome.NodeDown or InviteOutcome.NoSession => "its node is not available",
+            InviteOutcome.Sent => "its node is not responding, or cannot reach this manager's cluster port",
+            InviteOutcome.Unsupported => "its node or the leader runs an older version of swarmnet",
+            _ => "the cluster has no leader; retry in a moment",
+        }) => IsUnsupported = outcome == InviteOutcome.Unsupported;
+
+    /// <summary>The agent or the leader predates streams, so the caller may fall back to an older protocol.</summary>
+    public bool IsUnsupported { get; }
+}

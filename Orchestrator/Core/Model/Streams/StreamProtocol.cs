@@ -1,0 +1,102 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// Tells an agent to connect to the manager that waits for a stream. May arrive more than once. Only for agents with
+/// <see cref="AgentHello.SupportsStreams"/>.
+/// </summary>
+[MessagePackObject]
+public sealed record StreamInvitation : ManagerMessage
+{
+    [Key(0)] public required string StreamId { get; init; }
+
+    /// <summary><c>ip:port</c>; empty for the manager that sends the invitation.</summary>
+    [Key(1)] public string Manager { get; init; } = "";
+}
+
+/// <summary>Asks the leader, which holds the agents' sessions, to deliver an invitation.</summary>
+[MessagePackObject]
+public sealed record InviteRequest
+{
+    [Key(0)] public required NodeId NodeId { get; init; }
+
+    [Key(1)] public required StreamInvitation Invitation { get; init; }
+}
+
+[MessagePackObject]
+public sealed record InviteResponse
+{
+    [Key(0)] public InviteOutcome Outcome { get; init; }
+}
+
+public enum InviteOutcome
+{
+    /// <summary>There is no leader, or it did not respond. A retry may succeed.</summary>
+    NoLeader = 0,
+
+    Sent = 1,
+
+    /// <summary>The node has no session yet, as after an election. A retry may succeed.</summary>
+    NoSession = 2,
+
+    NodeDown = 3,
+
+    /// <summary>The agent or the leader runs a version without streams.</summary>
+    Unsupported = 4,
+}
+
+/// <summary>The manager's first frame on a stream. It selects the agent's handler.</summary>
+[Union(0, typeof(LogStreamRequest))]
+[Union(1, typeof(StatsStreamRequest))]
+[Union(2, typeof(EngineStreamRequest))]
+[Union(3, typeof(ExecStreamRequest))]
+[Union(4, typeof(CopyStreamRequest))]
+[Union(5, typeof(PortStreamRequest))]
+[Union(6, typeof(ImageStreamRequest))]
+[Union(7, typeof(AuditStreamRequest))]
+[Union(8, typeof(TrafficStreamRequest))]
+[Union(9, typeof(AccessLogStreamRequest))]
+[Union(10, typeof(VolumeTransferStreamRequest))]
+[Union(11, typeof(ResticStreamRequest))]
+[Union(12, typeof(PluginStreamRequest))]
+public abstract record StreamRequest;
+
+/// <summary>The agent's first frame on a stream.</summary>
+[MessagePackObject]
+public sealed record StreamResponse
+{
+    /// <summary>Why the agent refuses the request; empty when it accepts.</summary>
+    [Key(0)] public string Error { get; init; } = "";
+}
+
+/// <summary>The agent sends <see cref="LogMessage"/> frames.</summary>
+[MessagePackObject]
+public sealed record LogStreamRequest : StreamRequest
+{
+    [Key(0)] public ImmutableArray<TaskId> Tasks { get; init; } = [];
+
+    [Key(1)] public LogOptions Options { get; init; } = new();
+}
+
+/// <summary>The stream is a connection to the socket of the node's Docker engine.</summary>
+[MessagePackObject]
+public sealed record EngineStreamRequest : StreamRequest;
+
+/// <summary>The agent sends one <see cref="TaskStats"/> frame for each task that it can measure.</summary>
+[MessagePackObject]
+public sealed record StatsStreamRequest : StreamRequest
+{
+    [Key(0)] public ImmutableArray<TaskId> Tasks { get; init; } = [];
+}
+
+[MessagePackObject]
+public sealed record TaskStats
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    /// <summary>By the clock of the task's node.</summary>
+    [Key(1)] public DateTimeOffset ReadAt { get; init; }
+
+    [Key(2)] public ContainerStats Stats { get; init; } = new();
+}

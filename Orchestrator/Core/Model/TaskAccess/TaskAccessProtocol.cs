@@ -1,0 +1,69 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+// After the handshake, these streams carry the frames of TaskChannel between the client and the agent.
+
+/// <summary>Runs a command in a task.</summary>
+[MessagePackObject]
+public sealed record ExecStreamRequest : StreamRequest
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    [Key(1)] public ImmutableArray<string> Command { get; init; } = [];
+
+    /// <summary><c>NAME=value</c>, in addition to the task's variables.</summary>
+    [Key(2)] public ImmutableArray<string> Env { get; init; } = [];
+
+    /// <summary>Empty: the task's.</summary>
+    [Key(3)] public string WorkingDir { get; init; } = "";
+
+    /// <summary>Empty: the task's.</summary>
+    [Key(4)] public string User { get; init; } = "";
+
+    [Key(5)] public bool Stdin { get; init; }
+
+    [Key(6)] public bool Tty { get; init; }
+
+    [Key(7)] public int Columns { get; init; }
+
+    [Key(8)] public int Rows { get; init; }
+
+    /// <summary>Empty for the main container. Others only for agents with <see cref="AgentAbilities.Pods"/>.</summary>
+    [Key(9)] public string Container { get; init; } = "";
+}
+
+/// <summary>Transfers a tar archive from or to a task.</summary>
+[MessagePackObject]
+public sealed record CopyStreamRequest : StreamRequest
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    /// <summary>Absolute. The source of a download, or the destination of an upload.</summary>
+    [Key(1)] public string Path { get; init; } = "";
+
+    [Key(2)] public bool IsUpload { get; init; }
+
+    /// <summary>Download the target of <see cref="Path"/> if that is a symbolic link.</summary>
+    [Key(3)] public bool FollowsLink { get; init; }
+
+    /// <summary>Of the uploaded file or directory; empty for an archive that the user supplies.</summary>
+    [Key(4)] public string SourceName { get; init; } = "";
+
+    [Key(5)] public bool SourceIsDirectory { get; init; }
+
+    /// <summary>Give uploaded files the owners that the archive names.</summary>
+    [Key(6)] public bool KeepsOwners { get; init; }
+
+    /// <inheritdoc cref="ExecStreamRequest.Container"/>
+    [Key(7)] public string Container { get; init; } = "";
+}
+
+/// <summary>One TCP connection to a port on the task's loopback interface.</summary>
+[MessagePackObject]
+public sealed record PortStreamRequest : StreamRequest
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    [Key(1)] public int Port { get; init; }
+}

@@ -1,0 +1,36 @@
+namespace Orchestrator.Core.Model;
+
+/// <summary>The words that the API, events and tables use for what nodes and updates are.</summary>
+public static class StateWords
+{
+    public static string Word(this NodeRole role) => role switch
+    {
+        NodeRole.Worker => "worker",
+        NodeRole.Manager => "manager",
+    };
+
+    public static string Word(this Availability availability) => availability switch
+    {
+        Availability.Active => "active",
+        Availability.Pause => "pause",
+        Availability.Drain => "drain",
+    };
+
+    public static string Word(this NodeState state) => state switch
+    {
+        NodeState.Unknown => "unknown",
+        NodeState.Down => "down",
+        NodeState.Ready => "ready",
+        NodeState.Disconnected => "disconnected",
+    };
+
+    public static string Word(this UpdateState state) => state switch
+    {
+        UpdateState.Updating => "updating",
+        UpdateState.Paused => "paused",
+        UpdateState.Completed => "completed",
+        UpdateState.RollbackStarted => "rollback_started",
+        UpdateState.RollbackPaused => "rollback_paused",
+        UpdateState.RollbackCompleted => "rollback_completed",
+    };
+}

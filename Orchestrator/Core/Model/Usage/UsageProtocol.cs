@@ -1,0 +1,70 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>What a task, a service or a node uses. Rates are averages since the previous sample.</summary>
+/// <param name="Cpu">in cores</param>
+/// <param name="Memory">in bytes, without reclaimable file cache</param>
+/// <param name="NetworkIn">in bytes per second</param>
+/// <param name="NetworkOut">in bytes per second</param>
+[MessagePackObject]
+public sealed record UsageRates(
+    [property: Key(0)] double Cpu,
+    [property: Key(1)] double Memory,
+    [property: Key(2)] double NetworkIn,
+    [property: Key(3)] double NetworkOut)
+{
+    public UsageRates()
+        : this(0, 0, 0, 0)
+    {
+    }
+
+    public static UsageRates Zero { get; } = new();
+}
+
+/// <summary>Sent only to a leader that asks for it with <see cref="SessionSettings.UsagePeriod"/>.</summary>
+[MessagePackObject]
+public sealed record UsageReport : AgentMessage
+{
+    /// <summary>For tasks and for services. A full report fits in <see cref="FrameLimits.FromAgent"/>.</summary>
+    public const int MaxRows = 10_000;
+
+    /// <summary>The whole host, with processes that are not tasks; null if it could not be read.</summary>
+    [Key(0)] public UsageRates? Host { get; init; }
+
+    /// <summary>Running tasks that could be read twice.</summary>
+    [Key(1)] public ImmutableArray<TaskSample> Tasks { get; init; } = [];
+
+    /// <summary>The services that this node's proxies served. An absent service had no requests here.</summary>
+    [Key(2)] public ImmutableArray<RequestSample> Requests { get; init; } = [];
+
+    /// <summary>A proxy could not be read, so <see cref="Requests"/> is a lower bound.</summary>
+    [Key(3)] public bool LacksRequests { get; init; }
+
+    /// <summary>The bytes by which the host's available memory is below the node's threshold.</summary>
+    [Key(4)] public long MemoryShortage { get; init; }
+}
+
+[MessagePackObject]
+public sealed record TaskSample
+{
+    [Key(0)] public required TaskId TaskId { get; init; }
+
+    [Key(1)] public required ServiceId ServiceId { get; init; }
+
+    [Key(2)] public required UsageRates Rates { get; init; }
+
+    /// <summary>The time that the rates cover. It ends when the report is sent.</summary>
+    [Key(3)] public TimeSpan Window { get; init; }
+}
+
+[MessagePackObject]
+public sealed record RequestSample
+{
+    [Key(0)] public required ServiceId ServiceId { get; init; }
+
+    [Key(1)] public double PerSecond { get; init; }
+
+    /// <summary>Requests and upgraded connections that were open when the report was sent.</summary>
+    [Key(2)] public int InFlight { get; init; }
+}

@@ -1,0 +1,38 @@
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// An engine creates an anonymous volume for each <c>VOLUME</c> of an image, unless a mount has exactly that target. A
+/// mount of a parent directory does not receive the data, and the next task starts with an empty volume.
+/// </summary>
+public static class ImageVolumes
+{
+    public const int MaxPaths = 8;
+
+    public const string Risk = "its data is lost whenever a task is replaced, and is in no backup";
+
+    /// <param name="declared">by the container's image</param>
+    /// <returns>sorted, and safe to print</returns>
+    public static IEnumerable<string> Uncovered(ContainerSpec container, IEnumerable<string> declared) => declared
+        .Select(Normalize).Except(container.Mounts.Select(mount => Normalize(mount.Target)))
+        .Where(path => !path.Any(char.IsControl)).Order(StringComparer.Ordinal).Take(MaxPaths);
+
+    public static string Warning(ServiceSpec spec, string path) =>
+        $"{Problem(spec, path)}: {Risk}. To keep it, {Remedy(spec, path)}";
+
+    public static string Problem(ServiceSpec spec, string path) =>
+        $"an image of service {Namespaces.Qualify(spec.Namespace, spec.Name)} declares VOLUME {path}, which no mount "
+        + "covers";
+
+    public static string Remedy(ServiceSpec spec, string path)
+    {
+        var parent = WritableMounts.Of(spec.Template).Select(mount => Normalize(mount.Target))
+            .Where(target => path.StartsWith($"{target}/", StringComparison.Ordinal)).MaxBy(target => target.Length);
+        var remedy = parent is null
+            ? $"mount a named volume at {path}"
+            : $"mount a named volume at {path} itself (the mount at {parent} does not include it)";
+        return $"{remedy}. That replaces the tasks, so copy any existing data out first";
+    }
+
+    private static string Normalize(string path) =>
+        "/" + string.Join('/', path.Split('/').Where(name => name is not ("" or ".")));
+}

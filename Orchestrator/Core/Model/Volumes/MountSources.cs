@@ -1,0 +1,46 @@
+using System.Collections.Frozen;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>Compares the sources of mounts: volume names, and host paths, which begin with a slash. Pure.</summary>
+internal static class MountSources
+{
+    /// <summary>Agents mount these to reach the host, and do not own the data of the services below them.</summary>
+    private static readonly FrozenSet<string> SystemDirectories = FrozenSet.Create(
+        StringComparer.Ordinal,
+        "/", "/dev", "/etc", "/home", "/media", "/mnt", "/opt", "/proc", "/run", "/srv", "/sys", "/tmp", "/usr", "/var",
+        "/var/lib", "/var/lib/docker", "/var/log", "/var/run");
+
+    /// <summary>By the text alone: a manager cannot follow the symbolic links of other hosts.</summary>
+    public static string Normalize(string source)
+    {
+        if (!source.StartsWith('/'))
+            return source;
+        var parts = new List<string>();
+        foreach (var part in source.Split('/', StringSplitOptions.RemoveEmptyEntries))
+            if (part is not ("." or ".."))
+                parts.Add(part);
+            else if (part == ".." && parts.Count > 0)
+                parts.RemoveAt(parts.Count - 1);
+        return $"/{string.Join('/', parts)}";
+    }
+
+    /// <returns>normalized; null unless it is a bind mount, or a volume that binds a directory</returns>
+    public static string? HostPathOf(Mount mount)
+    {
+        var path = mount.Type == MountType.Bind ? mount.Source : VolumeDrivers.BoundPath(mount.Volume?.Driver);
+        return path is null ? null : Normalize(path);
+    }
+
+    /// <summary>False for sockets and the host's time zone, which are commonly mounted without <c>ro</c>.</summary>
+    public static bool MayHoldData(string source) =>
+        !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
+
+    /// <summary>Whether two normalized sources are equal, or one contains the other.</summary>
+    public static bool Overlap(string one, string other) =>
+        one == other || Contains(one, other) || Contains(other, one);
+
+    private static bool Contains(string outer, string inner) =>
+        inner.Length > outer.Length && inner[outer.Length] == '/' && outer.StartsWith('/')
+        && inner.StartsWith(outer, StringComparison.Ordinal) && !SystemDirectories.Contains(outer);
+}

@@ -1,0 +1,156 @@
+using System.Text;
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// A named local volume on one node. Most names have one row. Global services, replicas that share a name, resets and
+/// failovers leave several copies, with a row each.
+/// </summary>
+[MessagePackObject]
+public sealed record Volume : IStoreObject, INamespaced
+{
+    [Key(0)] public required string Id { get; init; }
+
+    /// <summary>Every placement updates the row, so that a placement and a removal cannot both be accepted.</summary>
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>The expanded source of the mount, with the prefix of <see cref="EngineNames"/>.</summary>
+    [Key(2)] public required string Name { get; init; }
+
+    [Key(3)] public required NodeId NodeId { get; init; }
+
+    /// <summary>Identifies the node in messages after the node was removed.</summary>
+    [Key(4)] public string Hostname { get; init; } = "";
+
+    /// <summary>Name in the engine: <see cref="Name"/>, with a suffix if a stale copy there has that name.</summary>
+    [Key(5)] public required string EngineName { get; init; }
+
+    /// <summary>Slots whose data is here, as <c>db.1</c>. By service name, so that they outlive the service.</summary>
+    [Key(6)] public ImmutableArray<string> Slots { get; init; } = [];
+
+    /// <summary>One of several independent copies. Otherwise every task that mounts the name comes here.</summary>
+    [Key(7)] public bool IsPerNode { get; init; }
+
+    /// <summary>Replaced by a reset or a failover. The data is kept until the volume is removed.</summary>
+    [Key(8)] public bool IsStale { get; init; }
+
+    /// <summary>The engine has created it, so an agent must not create it again, empty.</summary>
+    [Key(9)] public bool IsCreated { get; init; }
+
+    /// <summary>The engine's volume has <see cref="Id"/> as a label. Adopted volumes cannot be labelled.</summary>
+    [Key(10)] public bool IsLabelled { get; init; }
+
+    /// <summary>Id of the pending <see cref="VolumeRemoval"/>; empty if there is none.</summary>
+    [Key(11)] public string Removal { get; init; } = "";
+
+    /// <summary>The last failover to this copy, or why its removal failed. Each new text becomes an event.</summary>
+    [Key(12)] public string Warning { get; init; } = "";
+
+    [Key(13)] public VolumeHold? Hold { get; init; }
+
+    /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>
+    [Key(14)] public bool IsIncomplete { get; init; }
+
+    /// <summary>The <see cref="Lineage"/> of the copy that a move or a restore replaced with this one.</summary>
+    [Key(15)] public string Origin { get; init; } = "";
+
+    /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
+    [Key(16)] public long StoredGeneration { get; init; }
+
+    /// <summary>
+    /// When the copy last became current or stale, in Unix milliseconds, raised above that of the name's other copies.
+    /// A counter would repeat its values after a cluster restore.
+    /// </summary>
+    public long Generation =>
+        StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
+
+    /// <summary>Changes when the name starts over with other data, as after a reset or a failover.</summary>
+    public string Lineage => Origin.Length > 0 ? Origin : Id;
+
+    public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
+
+    /// <summary>A name is bound to one node at most. Encoded, because volume names are case-sensitive.</summary>
+    public string? UniqueName => IsBound ? Convert.ToHexString(Encoding.UTF8.GetBytes(Name)) : null;
+
+    public string Namespace => EngineNames.NamespaceOf(Name);
+
+    /// <summary>The name that users see.</summary>
+    public string PlainName => EngineNames.Plain(Name);
+
+    /// <summary>Tasks may use it.</summary>
+    public bool IsActive => !IsStale && Removal.Length == 0;
+
+    public bool IsBound => IsActive && !IsPerNode;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>A node's report on the named volumes in its engine.</summary>
+[MessagePackObject]
+public sealed record VolumeInventory
+{
+    /// <summary>Keeps a node's description below its size limit.</summary>
+    public const int MaxVolumes = 1000;
+
+    /// <summary>Without a namespace's prefix. Longer names are not listed, which keeps a list below 200 KB.</summary>
+    private const int MaxNameLength = 128;
+
+    private const int AnonymousNameLength = 64;
+
+    [Key(0)] public ImmutableArray<EngineVolume> Volumes { get; init; } = [];
+
+    /// <summary>Removals that the node has completed or given up.</summary>
+    [Key(1)] public ImmutableArray<VolumeRemovalResult> Removals { get; init; } = [];
+
+    /// <summary>It is from a restored cluster backup. The node's next report replaces it.</summary>
+    [Key(2)] public bool IsFromBackup { get; init; }
+
+    /// <summary>The nodes that this host was before it joined again or restored a backup. It has their files.</summary>
+    [Key(3)] public ImmutableArray<string> FormerNodeIds { get; init; } = [];
+
+    public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
+
+    /// <summary>The volume is listed, or would be if it existed.</summary>
+    public bool Covers(string name) => CanList(name) && (Volumes.Length < MaxVolumes || Find(name) is not null);
+
+    public static bool CanList(string? name) => name is { Length: > 0 }
+        && EngineNames.Plain(name).Length <= MaxNameLength
+        && EngineNames.NamespaceOf(name).Length <= Namespaces.MaxLength
+        && !IsAnonymous(name);
+
+    public static bool IsAnonymous(string name) =>
+        name.Length == AnonymousNameLength && name.All(char.IsAsciiHexDigitLower);
+}
+
+[MessagePackObject]
+public sealed record EngineVolume
+{
+    [Key(0)] public required string Name { get; init; }
+
+    /// <summary>The <see cref="Volume.Id"/> in its label; empty without one.</summary>
+    [Key(1)] public string Id { get; init; } = "";
+
+    /// <inheritdoc cref="VolumeDrivers.IsLocal"/>
+    [Key(2)] public bool IsLocal { get; init; }
+
+    /// <inheritdoc cref="VolumeDrivers.Fingerprint"/>
+    [Key(3)] public uint Fingerprint { get; init; }
+
+    /// <summary>In the state, only an identity that is authentic and was ahead of the copy's row.</summary>
+    [Key(4)] public VolumeIdentity? Identity { get; init; }
+
+    /// <summary>The <see cref="Volume.Name"/> that it is a copy of: its name without the suffix of its id.</summary>
+    public string CopyOf => Id.Length >= 8 && Name.EndsWith($"-{Id[..8]}", StringComparison.Ordinal)
+        ? Name[..^9]
+        : Identity?.Name ?? Name;
+}
+
+[MessagePackObject]
+public sealed record VolumeRemovalResult
+{
+    [Key(0)] public required string Removal { get; init; }
+
+    /// <summary>Empty if the volume is gone.</summary>
+    [Key(1)] public string Error { get; init; } = "";
+}

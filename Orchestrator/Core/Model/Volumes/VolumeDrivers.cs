@@ -1,0 +1,52 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>Classifies a volume by its driver and options.</summary>
+public static class VolumeDrivers
+{
+    private const string Local = "local";
+
+    /// <summary>Engines add it to the name of a plugin that was given without a tag.</summary>
+    private const string DefaultTag = ":latest";
+
+    /// <summary>
+    /// The data is on the node's own disk. Not so for plugins, network file systems and tmpfs. A volume that binds a
+    /// directory may be either, and is treated like a bind mount.
+    /// </summary>
+    public static bool IsLocal(DriverConfig? driver) => driver is null || (NameOf(driver) == Local
+        && driver.Options.GetValueOrDefault("type", "") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs"
+        && !IsBind(driver));
+
+    /// <summary>The volume keeps no data on the node.</summary>
+    public static bool IsRemote(DriverConfig? driver) =>
+        !IsLocal(driver) && !IsBind(driver!) && driver!.Name != PodNames.ScratchDriver;
+
+    public static bool AreSame(DriverConfig? one, DriverConfig? other) =>
+        NameOf(one ?? new()) == NameOf(other ?? new())
+        && (one?.Options ?? StringMap.Empty).SequenceEqual(other?.Options ?? StringMap.Empty);
+
+    /// <summary>The host directory of a volume with <c>o=bind</c>; null for other volumes.</summary>
+    public static string? BoundPath(DriverConfig? driver) =>
+        driver is not null && IsBind(driver) ? driver.Options.GetValueOrDefault("device") : null;
+
+    /// <summary>Hash of driver and options, which may hold a password; 0 without options.</summary>
+    public static uint Fingerprint(DriverConfig? driver) =>
+        driver is null || driver.Options.IsEmpty
+            ? 0
+            : (uint)StableHash.Of(string.Join(
+                '\0', driver.Options.Select(option => $"{option.Key}={option.Value}").Prepend(NameOf(driver))));
+
+    /// <summary>Engines silently ignore the options of a volume that exists already.</summary>
+    public static string OptionsIgnored(string volume, string where) =>
+        $"volume {volume} keeps its previous driver options {where}: Docker does not change an existing volume. To "
+        + "apply the new options, give the volume a new name";
+
+    private static bool IsBind(DriverConfig driver) =>
+        driver.Options.GetValueOrDefault("o", "").Split(',').Any(option => option.Trim() is "bind" or "rbind");
+
+    private static string NameOf(DriverConfig driver) => driver.Name.Length == 0 ? Local
+        : driver.Name.EndsWith(DefaultTag, StringComparison.Ordinal) ? driver.Name[..^DefaultTag.Length]
+        : driver.Name;
+}

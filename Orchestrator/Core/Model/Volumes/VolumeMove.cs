@@ -1,0 +1,94 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The move of volumes that belong together from one node to another. The row stays a day after its end.
+/// </summary>
+[MessagePackObject]
+public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
+{
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>As <see cref="Volume.Name"/>; at least one, all of one namespace.</summary>
+    [Key(2)] public ImmutableArray<string> Volumes { get; init; } = [];
+
+    [Key(3)] public NodeId Source { get; init; } = new("");
+
+    [Key(4)] public string SourceName { get; init; } = "";
+
+    /// <summary>Null if a drain found no node for the volumes.</summary>
+    [Key(5)] public NodeId? Target { get; init; }
+
+    [Key(6)] public string TargetName { get; init; } = "";
+
+    [Key(7)] public VolumeMovePhase Phase { get; init; }
+
+    [Key(8)] public DateTimeOffset PhaseSince { get; init; }
+
+    /// <summary>Why the move waits, was interrupted or failed.</summary>
+    [Key(9)] public string Message { get; init; } = "";
+
+    /// <summary>Transfers that were started.</summary>
+    [Key(10)] public int Attempts { get; init; }
+
+    /// <summary>How often the tasks were stopped.</summary>
+    [Key(11)] public int Stops { get; init; }
+
+    /// <summary>From 1 in each attempt. The first pass copies everything, and later ones the changes.</summary>
+    [Key(12)] public int Pass { get; init; }
+
+    /// <summary>Read in this pass.</summary>
+    [Key(13)] public long Bytes { get; init; }
+
+    [Key(14)] public long TotalBytes { get; init; }
+
+    /// <summary>When the tasks were last told to stop.</summary>
+    [Key(15)] public DateTimeOffset? StoppedAt { get; init; }
+
+    [Key(16)] public bool IsCancelRequested { get; init; }
+
+    /// <summary>The <see cref="Draining.MoveRequestOf"/> that started it; empty if a user did, or if both the move and
+    /// that request are over.</summary>
+    [Key(17)] public string Drain { get; init; } = "";
+
+    /// <summary>It failed because of its target, so a drain tries another node.</summary>
+    [Key(18)] public bool IsTargetFault { get; init; }
+
+    public string Key => Id;
+
+    public string? UniqueName => null;
+
+    public string Namespace => Volumes.IsEmpty ? "" : EngineNames.NamespaceOf(Volumes[0]);
+
+    public bool IsOver => Phase >= VolumeMovePhase.Completed;
+
+    /// <summary>The source is still the current copy, and the move can be cancelled.</summary>
+    public bool IsBeforeSwitch => Phase < VolumeMovePhase.Starting;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+public enum VolumeMovePhase
+{
+    /// <summary>Connecting to both nodes; also after an interruption.</summary>
+    Preparing = 0,
+
+    Copying = 1,
+
+    /// <summary>The copy is nearly current, but the tasks must not be stopped yet.</summary>
+    Waiting = 2,
+
+    Stopping = 3,
+
+    /// <summary>The last changes are sent, verified and flushed.</summary>
+    Finishing = 4,
+
+    /// <summary>The target is the current copy.</summary>
+    Starting = 5,
+
+    Completed = 6,
+    Failed = 7,
+    Cancelled = 8,
+}

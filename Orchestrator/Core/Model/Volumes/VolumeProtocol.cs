@@ -1,0 +1,65 @@
+using MessagePack;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>Identifies a volume in a node's engine.</summary>
+[MessagePackObject]
+public sealed record VolumeReference
+{
+    /// <inheritdoc cref="Volume.PlainName"/>
+    [Key(0)] public required string Name { get; init; }
+
+    [Key(1)] public required string EngineName { get; init; }
+
+    /// <summary>The id that its label must have; empty if any volume of that name is the right one.</summary>
+    [Key(2)] public string Id { get; init; } = "";
+
+    /// <inheritdoc cref="Volume.Generation"/>
+    [Key(3)] public long Generation { get; init; }
+
+    public static VolumeReference To(Volume volume) => new()
+    {
+        Name = volume.PlainName, EngineName = volume.EngineName, Id = volume.IsLabelled ? volume.Id : "",
+        Generation = volume.Generation,
+    };
+
+    public bool Matches(EngineVolume? found) =>
+        found is not null && (Id.Length == 0 || found.Id == Id) && !IsSuperseded(found);
+
+    /// <summary>Another copy replaced it later than the managers know: their state was restored.</summary>
+    public bool IsSuperseded(EngineVolume? found) =>
+        found?.Identity is { IsStale: true } identity && identity.Generation > Generation;
+
+    /// <summary>It became the current copy later than the managers know, so it must not be deleted.</summary>
+    public bool HasBecomeCurrent(EngineVolume? found) =>
+        found?.Identity is { IsStale: false } identity && identity.Generation > Generation;
+
+    public string SupersededAdvice(string node)
+    {
+        var arguments = Name + Namespaces.Flag(EngineNames.NamespaceOf(EngineName));
+        return "connect the node with the newer copy; or use the older data: swarmnet volume reset "
+            + $"--node {node} --copy {EngineName} {arguments}; or {VolumeAdvice.Lost(arguments)}";
+    }
+}
+
+/// <summary>
+/// All pending removals and identity updates of a node; replaces the previous set. Only for agents with
+/// <see cref="AgentAbilities.Volumes"/>, which respond in their <see cref="VolumeInventory"/>.
+/// </summary>
+[MessagePackObject]
+public sealed record VolumeRemovalSet : ManagerMessage
+{
+    [Key(0)] public ImmutableArray<VolumeRemoval> Removals { get; init; } = [];
+
+    /// <summary>Only for agents with <see cref="AgentAbilities.DataSafety"/>.</summary>
+    [Key(1)] public ImmutableArray<VolumeIdentityUpdate> Identities { get; init; } = [];
+}
+
+[MessagePackObject]
+public sealed record VolumeRemoval
+{
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public required VolumeReference Volume { get; init; }
+}

@@ -1,0 +1,13 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Names;
+
+/// <summary>The DNS zone of the cluster, with the names that Kubernetes uses.</summary>
+public static class ClusterDomain
+{
+    public const string Zone = "cluster.local";
+
+    /// <summary><c>NAME.NAMESPACE.svc.cluster.local</c></summary>
+    /// <param name="space">as stored</param>
+    public static string FullName(string name, string space) => $"{name}.{Namespaces.FromStored(space)}.svc.{Zone}";
+}

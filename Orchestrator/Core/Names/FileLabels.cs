@@ -1,0 +1,11 @@
+namespace Orchestrator.Core.Names;
+
+/// <summary>The labels of secrets and configs that swarmnet reads.</summary>
+public static class FileLabels
+{
+    /// <summary>With the value <c>true</c>, the data may be empty.</summary>
+    public const string AllowEmpty = "swarmnet.allow-empty";
+
+    public static bool AllowsEmpty(IReadOnlyDictionary<string, string>? labels) =>
+        labels?.GetValueOrDefault(AllowEmpty) == "true";
+}

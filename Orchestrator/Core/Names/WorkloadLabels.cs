@@ -1,0 +1,11 @@
+namespace Orchestrator.Core.Names;
+
+/// <summary>Labels of services from Kubernetes manifests, by which the managers apply Kubernetes' rules.</summary>
+public static class WorkloadLabels
+{
+    /// <summary><c>Kind/name</c> of the workload.</summary>
+    public const string Origin = "com.swarmnet.manifest";
+
+    /// <summary>Present on a job with an <c>emptyDir</c> and the restart policy <c>OnFailure</c>.</summary>
+    public const string RestartsOnFailure = "com.swarmnet.manifest.restarts-on-failure";
+}

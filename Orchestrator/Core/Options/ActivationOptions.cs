@@ -1,0 +1,71 @@
+using Orchestrator.Core.Model;
+using static Orchestrator.Core.Options.OptionTypes;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>The <see cref="ServiceOptions"/> for scaling to zero, and for requests that wait for a task.</summary>
+public static class ActivationOptions
+{
+    public static readonly ServiceOption<TimeSpan> Idle = new(
+        "swarmnet.autoscale.idle",
+        Duration("a duration from 5s to 168h,", time => time >= HoldPolicy.QuietTime && time.TotalDays <= 7), "5m")
+    {
+        Flag = "--autoscale-idle",
+        Help = "Time without requests after which a service with --autoscale min=0 is scaled to zero",
+        RequiredFormat = 15,
+        RequiredNetworkAbility = AgentAbilities.Activation,
+        Conflict = spec => Unused(Idle!, spec),
+    };
+
+    public static readonly ServiceOption<TimeSpan> HoldTimeout = new(
+        "swarmnet.autoscale.hold-timeout",
+        Duration("a duration from 1s to 15m,", time => time.TotalSeconds is >= 1 and <= 900), "1m")
+    {
+        Flag = "--autoscale-hold-timeout",
+        Help = "Time that a request waits for a task of a service with --autoscale min=0",
+        RequiredFormat = 15,
+        RequiredNetworkAbility = AgentAbilities.Activation,
+        Conflict = spec => Unused(HoldTimeout!, spec),
+    };
+
+    public static readonly ServiceOption<int> HoldLimit = new("swarmnet.autoscale.hold-limit", Count(1, 5000), "1000")
+    {
+        Flag = "--autoscale-hold-limit",
+        Help = "Requests that may wait for a task of a service with --autoscale min=0, per node",
+        RequiredFormat = 15,
+        RequiredNetworkAbility = AgentAbilities.Activation,
+        Conflict = spec => Unused(HoldLimit!, spec),
+    };
+
+    internal static ServiceOption[] All => [Idle, HoldTimeout, HoldLimit];
+
+    /// <summary>A label that an older version stored unchecked counts only if the proxy can wake the service.</summary>
+    public static bool ScalesToZero(ServiceSpec spec) =>
+        AutoscaleOptions.Of(spec) is { Min: 0 } && ConflictOf(spec) is null;
+
+    /// <summary>For agents, which have only the labels.</summary>
+    public static bool ScalesToZero(IReadOnlyDictionary<string, string> labels) =>
+        AutoscaleOptions.Policy.Read(labels) is { Min: 0 };
+
+    /// <returns>null unless the service may scale to zero</returns>
+    public static HoldPolicy? HoldOf(ServiceSpec spec) =>
+        ScalesToZero(spec) ? new HoldPolicy { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec) } : null;
+
+    /// <summary>Its proxy would refuse the requests for a service without tasks.</summary>
+    public static bool CannotHold(Node? node) => node is { IsDown: false, Description.Networking: not null }
+        && !node.Description.Abilities.HasFlag(AgentAbilities.Activation);
+
+    /// <returns>why the spec cannot have a minimum of 0, or null</returns>
+    public static string? ConflictOf(ServiceSpec spec) =>
+        !GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec)
+            ? "min=0 needs the proxy to hold the first request: add --domain or --http-port, or set min=1"
+        : spec.Endpoint is { Ports.IsEmpty: false }
+            ? "min=0 cannot be used with published ports, whose connections bypass the proxy and would neither wake "
+                + "the service nor keep it running: remove the ports, or set min=1"
+        : null;
+
+    private static string? Unused(ServiceOption option, ServiceSpec spec) => AutoscaleOptions.Of(spec) is { Min: 0 }
+        ? null
+        : $"{option.Flag} (label {option.Label}) requires --autoscale with min=0: set it, or remove the option "
+            + $"(--label-rm {option.Label})";
+}

@@ -1,0 +1,85 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>The <see cref="ServiceOptions"/> for autoscaling.</summary>
+public static class AutoscaleOptions
+{
+    private const int MaxQueryLength = 4096;
+
+    public static readonly ServiceOption<AutoscalePolicy?> Policy = new(
+        "swarmnet.autoscale", new OptionType<AutoscalePolicy?>("policy", AutoscaleSyntax.Parse)
+        {
+            Normalize = text => text is "" or "off" ? ""
+                : AutoscaleSyntax.Parse(text).Expected is { } expected
+                    ? throw new FormatException($"expected {expected}")
+                : text,
+        })
+    {
+        Flag = "--autoscale",
+        Help = "Scale by usage: min=2,max=20 with targets such as cpu=70%, memory=300M or rps=50; off removes it",
+        RequiredFormat = 15,
+        Conflict = ConflictOf,
+    };
+
+    public static readonly ServiceOption<string> Query = new(
+        "swarmnet.autoscale.query", new OptionType<string>("promql", ParseQuery) { Empty = "" })
+    {
+        Flag = "--autoscale-query",
+        Help = "PromQL query for the autoscaling target query=N or query-value=N; an empty value removes it",
+        RequiredFormat = 15,
+        Conflict = spec => Policy.Of(spec) is { HasQuery: true } ? null
+            : $"{NameOf(Query!)} has no effect without a target: add query=N or query-value=N to {Policy.Flag}",
+    };
+
+    internal static ServiceOption[] All => [Policy, Query];
+
+    /// <summary>Null unless the service is autoscaled. An older version may have stored the label on any service.
+    /// </summary>
+    public static AutoscalePolicy? Of(ServiceSpec spec) =>
+        spec.Mode.Kind == ModeKind.Replicated ? Policy.Of(spec) : null;
+
+    /// <summary>The most tasks that the spec asks for at the same time.</summary>
+    public static ulong MostAtOnce(ServiceSpec spec) => (ulong?)Of(spec)?.Max ?? spec.Mode.AtOnce;
+
+    /// <summary>
+    /// What a percentage refers to, in cores or bytes: a task's reservation, else its limit, else one core. It is 0 for
+    /// memory without either.
+    /// </summary>
+    public static double BaseOf(AutoscaleMetric metric, ServiceSpec spec)
+    {
+        var (own, all) = (spec.Template.Resources?.Reservations, spec.Template.TotalReservations());
+        var limits = spec.Template.TotalLimits();
+        return metric == AutoscaleMetric.Memory
+            ? own?.MemoryBytes > 0 ? all!.MemoryBytes : limits?.MemoryBytes ?? 0
+            : own?.NanoCpus > 0 ? all!.NanoCpus / 1e9 : limits?.NanoCpus > 0 ? limits.NanoCpus / 1e9 : 1;
+    }
+
+    private static string? ConflictOf(ServiceSpec spec)
+    {
+        var (policy, name) = (Policy.Of(spec)!, NameOf(Policy));
+        if (spec.Mode.Kind != ModeKind.Replicated)
+            return $"{name} applies only to replicated services";
+        if (policy.Min == 0 && ActivationOptions.ConflictOf(spec) is { } conflict)
+            return $"{name}: {conflict}";
+        if (policy.HasQuery && !Query.IsSet(spec))
+            return $"{name}: the target needs a PromQL query: add {NameOf(Query)}";
+        foreach (var target in policy.Targets)
+        {
+            if (target.PerTask(spec) == 0)
+                return $"{name}: a percentage of memory needs --reserve-memory or --limit-memory: set one, or give "
+                    + "a size such as memory=300M";
+            if (target.Metric == AutoscaleMetric.Requests
+                && !GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec))
+                return $"{name}: rps counts the requests through the proxy: add --domain or --http-port";
+        }
+        return null;
+    }
+
+    private static ParsedValue<string> ParseQuery(string text) =>
+        text.Trim() is { Length: > 0 and <= MaxQueryLength } query
+            ? new(query)
+            : new("", $"a PromQL query of 1 to {MaxQueryLength} characters");
+
+    private static string NameOf(ServiceOption option) => $"label {option.Label} ({option.Flag})";
+}

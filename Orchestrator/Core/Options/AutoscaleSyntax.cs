@@ -1,0 +1,166 @@
+using System.Globalization;
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>Parses an <see cref="AutoscalePolicy"/>, such as <c>min=2,max=20,cpu=70%</c>.</summary>
+public static class AutoscaleSyntax
+{
+    private const int MaxReplicas = 1_000_000;
+    private const int MaxRates = 8;
+    private const double Mebibyte = 1024 * 1024;
+
+    public static ImmutableArray<string> Keys { get; } =
+    [
+        "min", "max", "cpu", "memory", "rps", "query", "query-value", "predict", "tolerance", "up-window", "up-rate",
+        "up-select", "up-tolerance", "down-window", "down-rate", "down-select", "down-tolerance",
+    ];
+
+    public static string KeyOf(AutoscaleMetric metric) => metric switch
+    {
+        AutoscaleMetric.Cpu => "cpu",
+        AutoscaleMetric.Memory => "memory",
+        AutoscaleMetric.Requests => "rps",
+        AutoscaleMetric.Query => "query",
+        AutoscaleMetric.QueryValue => "query-value",
+    };
+
+    public static ParsedValue<AutoscalePolicy?> Parse(string text)
+    {
+        try
+        {
+            return new(Read(Split(text)));
+        }
+        catch (FormatException e)
+        {
+            return new(null, e.Message);
+        }
+    }
+
+    private static ILookup<string, string> Split(string text)
+    {
+        var fields = OptionTypes.SplitItems(text, allowsCommas: false)
+            .Select(item => item.Split('=', 2, StringSplitOptions.TrimEntries))
+            .ToLookup(
+                pair => pair.Length == 2 ? pair[0] : throw Expected("KEY=VALUE pairs, such as min=2,max=20,cpu=70%"),
+                pair => pair[1], StringComparer.Ordinal);
+        foreach (var field in fields)
+        {
+            if (!Keys.Contains(field.Key))
+                throw Expected($"one of the keys {string.Join(", ", Keys)} instead of '{field.Key}'");
+            var most = field.Key is "up-rate" or "down-rate" ? MaxRates : 1;
+            if (field.Count() > most)
+                throw Expected($"{field.Key} at most {(most == 1 ? "once" : $"{most} times")}");
+        }
+        return fields;
+    }
+
+    private static AutoscalePolicy Read(ILookup<string, string> fields)
+    {
+        var max = Count("max", fields["max"].FirstOrDefault() ?? throw Expected("a maximum, such as max=20"), 1);
+        var min = Count("min", fields["min"].FirstOrDefault() ?? "1", 0);
+        if (min > max)
+            throw Expected("min to be at most max");
+        ImmutableArray<MetricTarget> targets =
+        [
+            .. Enum.GetValues<AutoscaleMetric>()
+                .SelectMany(metric => fields[KeyOf(metric)].Select(value => Target(metric, value))),
+        ];
+        // Between 0 and 1, the arrival of requests decides alone. A fixed count needs no decision.
+        if (targets.IsEmpty && max > Math.Max(min, 1))
+            throw Expected("a target, such as cpu=70%, memory=300M, rps=50 or query=100");
+        if (targets.Count(target => target.IsQuery) > 1)
+            throw Expected("either query or query-value");
+        var predicts = fields["predict"].FirstOrDefault() switch
+        {
+            null or "false" => false,
+            "true" => true,
+            _ => throw Expected("predict to be true or false"),
+        };
+        if (predicts && !targets.IsEmpty && targets.All(target => target.IsQuery))
+            throw Expected("a cpu, memory or rps target with predict=true, because only those have a history");
+        return new(min, max, targets)
+        {
+            Predicts = predicts,
+            Up = Rules(fields, "up", ScalingRules.DefaultUp),
+            Down = Rules(fields, "down", ScalingRules.DefaultDown),
+        };
+    }
+
+    private static MetricTarget Target(AutoscaleMetric metric, string text)
+    {
+        var isPercent = text.EndsWith('%') && metric is (AutoscaleMetric.Cpu or AutoscaleMetric.Memory);
+        var value = isPercent ? Number(text[..^1]) : metric == AutoscaleMetric.Memory ? Bytes(text) : Number(text);
+        var least = metric == AutoscaleMetric.Memory && !isPercent ? Mebibyte : 1e-6;
+        return value >= least ? new(metric, value, isPercent) : throw Expected(metric switch
+        {
+            AutoscaleMetric.Cpu => "cpu to be a percentage or a number of cores above 0, such as 70% or 0.5",
+            AutoscaleMetric.Memory => "memory to be a percentage or a size of at least 1M, such as 80% or 300M",
+            _ => $"{KeyOf(metric)} to be a number above 0",
+        });
+    }
+
+    private static ScalingRules Rules(ILookup<string, string> fields, string direction, ScalingRules defaults)
+    {
+        var (window, rate, select) = ($"{direction}-window", $"{direction}-rate", $"{direction}-select");
+        var tolerances = fields[$"{direction}-tolerance"].Concat(fields["tolerance"]).Select(Tolerance).ToArray();
+        return new(
+            fields[window].FirstOrDefault() is not { } text ? defaults.Window
+            : DurationSyntax.TryParse(text, out var time) && time.TotalHours is >= 0 and <= 1 ? time
+            : throw Expected($"{window} to be a duration up to 1h, such as 90s"),
+            fields.Contains(rate) ? [.. fields[rate].Select(value => Rate(rate, value))] : defaults.Rates)
+        {
+            Select = fields[select].FirstOrDefault() switch
+            {
+                null or "max" => RateSelection.Max,
+                "min" => RateSelection.Min,
+                "disabled" => RateSelection.Disabled,
+                _ => throw Expected($"{select} to be max, min or disabled"),
+            },
+            Tolerance = tolerances.FirstOrDefault(defaults.Tolerance),
+        };
+    }
+
+    private static double Tolerance(string text) => text.EndsWith('%') && Number(text[..^1]) is < 100 and var percent
+        ? percent / 100
+        : throw Expected("a tolerance to be a percentage below 100, such as 10%");
+
+    private static ScalingRate Rate(string key, string text) =>
+        text.Split('/') is [var amount, var period]
+        && Integer(amount.EndsWith('%') ? amount[..^1] : amount) is > 0 and var count
+        && DurationSyntax.TryParse(period, out var time) && time.TotalSeconds is >= 1 and <= 1800
+            ? new(count, amount.EndsWith('%'), time)
+            : throw Expected($"{key} to be replicas or a percentage per 1s to 30m, such as 4/15s or 50%/1m");
+
+    private static int Count(string key, string text, int least) => Integer(text) is var count && count >= least
+        ? count
+        : throw Expected($"{key} to be an integer from {least} to {MaxReplicas}");
+
+    /// <returns>-1 if the text is invalid</returns>
+    private static int Integer(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count <= MaxReplicas
+            ? count
+            : -1;
+
+    /// <returns>NaN if the text is invalid</returns>
+    private static double Number(string text) =>
+        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+        && number is >= 0 and <= 1e18
+            ? number
+            : double.NaN;
+
+    private static double Bytes(string text)
+    {
+        try
+        {
+            // Kubernetes writes 300Mi.
+            return SizeSyntax.ParseBytes(text.EndsWith('i') ? text + "B" : text);
+        }
+        catch (FormatException)
+        {
+            return double.NaN;
+        }
+    }
+
+    private static FormatException Expected(string what) => new(what);
+}

@@ -1,0 +1,205 @@
+using System.Net;
+using Orchestrator.Core.Model;
+using static Orchestrator.Core.Options.OptionTypes;
+
+namespace Orchestrator.Core.Options;
+
+public enum TlsMode
+{
+    /// <summary>The user's certificate if one matches, the internal CA for a private name, otherwise ACME.</summary>
+    Auto,
+
+    Acme,
+
+    Internal,
+
+    Off,
+}
+
+/// <summary>The <see cref="ServiceOptions"/> for domains.</summary>
+public static class GatewayOptions
+{
+    private const int MaxDomains = 500;
+    private const int MaxItems = 100;
+
+    public static readonly ServiceOption<ImmutableArray<HttpRoute>> Domains = new(
+        "swarmnet.domain", ItemList(
+            "domain", ParseDomain, "HOST[/PATH][=PORT] without a scheme, such as example.com/api=8080", MaxDomains) with
+        {
+            ItemKey = RouteKey,
+        })
+    {
+        Flag = "--domain",
+        Help = "Domain to serve over HTTPS on every node: shop.example.com, *.example.com or example.com/api=8080",
+        RequiredFormat = 13,
+        RequiredNetworkAbility = AgentAbilities.Gateway,
+    };
+
+    public static readonly ServiceOption<int?> Port = new("swarmnet.domain.port", Optional(Count(1, 65535)))
+    {
+        Flag = "--domain-port",
+        Help = "Port of the tasks that receives the requests for the domains; inferred if there is only one",
+    };
+
+    public static readonly ServiceOption<TlsMode> Tls = new("swarmnet.domain.tls", Choice(
+        [("auto", TlsMode.Auto), ("acme", TlsMode.Acme), ("internal", TlsMode.Internal), ("off", TlsMode.Off)]), "auto")
+    {
+        Flag = "--domain-tls",
+        Help = "Source of certificates; auto uses ACME for public names and the internal CA for private ones",
+    };
+
+    public static readonly ServiceOption<ImmutableArray<string>> Certificates = new(
+        "swarmnet.domain.certificate", ItemList("secret", NonEmpty, "secret names", MaxItems) with
+        {
+            ItemKey = name => name.ToLowerInvariant(),
+        })
+    {
+        Flag = "--domain-certificate",
+        Help = "Secret with a PEM certificate chain, its private key, or both",
+    };
+
+    public static readonly ServiceOption<bool> HttpsRedirect = new("swarmnet.domain.https-redirect", Switch, "true")
+    {
+        Flag = "--domain-https-redirect",
+        Help = "Redirect HTTP requests to HTTPS",
+    };
+
+    /// <summary>An empty <see cref="HttpRoute.RedirectTo"/> stands for the service's first domain.</summary>
+    public static readonly ServiceOption<ImmutableArray<HttpRoute>> Redirects = new(
+        "swarmnet.domain.redirect", ItemList("host", ParseRedirect, "HOST[=TARGET_HOST]", MaxDomains) with
+        {
+            ItemKey = RouteKey,
+        })
+    {
+        Flag = "--domain-redirect",
+        Help = "Host to redirect to the first domain or to another host: www.example.com or old.example=new.example",
+    };
+
+    public static readonly ServiceOption<bool> StripPrefix = new("swarmnet.domain.strip-prefix", Switch, "false")
+    {
+        Flag = "--domain-strip-prefix",
+        Help = "Remove the route's path prefix before forwarding a request",
+    };
+
+    public static readonly ServiceOption<ImmutableArray<ResponseHeader>> Headers = new(
+        "swarmnet.domain.header", ItemList("header", ParseHeader, "NAME: VALUE", MaxItems, allowsCommas: true) with
+        {
+            ItemKey = item => item.Split(':')[0].Trim().ToLowerInvariant(),
+        })
+    {
+        Flag = "--domain-header",
+        Help = "Response header to set, as 'NAME: VALUE'; an empty value removes the header",
+    };
+
+    public static readonly ServiceOption<string> BasicAuth = new(
+        "swarmnet.domain.basic-auth", new OptionType<string>("secret", ParseSecretName) { Empty = "" })
+    {
+        Flag = "--domain-basic-auth",
+        Help = "Secret with an htpasswd file whose users may access the domains; an empty value removes it",
+    };
+
+    public static readonly ServiceOption<ImmutableArray<string>> AllowedClients = new(
+        "swarmnet.domain.allow-ip", ItemList("cidr", ParseCidr, "IP addresses or CIDR ranges", MaxDomains) with
+        {
+            ItemKey = item => ParseCidr(item) ?? item,
+        })
+    {
+        Flag = "--domain-allow-ip",
+        Help = "Client address or CIDR range that may access the domains; all if not set",
+    };
+
+    public static readonly ServiceOption<string> StickyCookie = new(
+        "swarmnet.domain.sticky-cookie",
+        new OptionType<string>("name", text => IsToken(text) ? new(text) : new("", "a cookie name")) { Empty = "" })
+    {
+        Flag = "--domain-sticky-cookie",
+        Help = "Name of a cookie that keeps each browser on one task; an empty value removes it",
+    };
+
+    internal static ServiceOption[] All =>
+    [
+        Domains, Port, Tls, Certificates, HttpsRedirect, Redirects, StripPrefix, Headers, BasicAuth, AllowedClients,
+        StickyCookie,
+    ];
+
+    /// <summary>The domains, then the redirects with their targets. The certificate sources are not set.</summary>
+    public static IEnumerable<HttpRoute> RoutesOf(ServiceSpec spec) => Domains.Of(spec) is [var first, ..] domains
+        ? domains.Concat(Redirects.Of(spec)
+            .Select(route => route.RedirectTo.Length > 0 ? route : route with { RedirectTo = first.Host }))
+        : [];
+
+    public static string NameOf(HttpRoute route) => route.Host + route.Path;
+
+    public static string UrlOf(HttpRoute route, TlsMode tls) =>
+        $"{(tls == TlsMode.Off || route.Host == DomainName.Any ? "http" : "https")}://{NameOf(route)}";
+
+    /// <summary>The names of the secrets that the domains use.</summary>
+    public static IEnumerable<string> SecretsOf(ServiceSpec spec) =>
+        !Domains.IsSet(spec) ? []
+        : BasicAuth.Of(spec) is { Length: > 0 } name ? Certificates.Of(spec).Append(name)
+        : Certificates.Of(spec);
+
+    public static ImmutableSortedDictionary<string, string> RenameSecrets(
+        ImmutableSortedDictionary<string, string> labels, Func<string, string> rename)
+    {
+        if (BasicAuth.Read(labels) is { Length: > 0 } name)
+            labels = labels.SetItem(BasicAuth.Label, rename(name));
+        return Certificates.Read(labels) is { IsEmpty: false } names
+            ? labels.SetItem(Certificates.Label, string.Join(',', names.Select(rename)))
+            : labels;
+    }
+
+    /// <summary>The tasks are on the ingress network only because the service has a domain.</summary>
+    public static bool ChangesNetworks(ServiceSpec spec) =>
+        spec is { Template.Networks.IsEmpty: true, Namespace.Length: 0 } && Domains.IsSet(spec)
+        && spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) != true;
+
+    /// <returns>the range in CIDR notation, or null if the text is neither an address nor a range</returns>
+    public static string? ParseCidr(string text) =>
+        // IPAddress also accepts short forms, such as 10.1 for 10.0.0.1.
+        !text.Contains(':') && text.Count('.') != 3 ? null
+        : IPNetwork.TryParse(text, out var range) ? range.ToString()
+        : IPAddress.TryParse(text, out var address) && !text.Contains('[')
+            ? new IPNetwork(address, address.GetAddressBytes().Length * 8).ToString()
+            : null;
+
+    private static string RouteKey(string item) => ParseDomain(item.Split('=')[0]) is { } route ? NameOf(route) : item;
+
+    private static HttpRoute? ParseDomain(string text)
+    {
+        var (port, equals) = (0, text.LastIndexOf('='));
+        if (equals >= 0 && (port = ParsePort(text[(equals + 1)..])) == 0)
+            return null;
+        var parts = (equals < 0 ? text : text[..equals]).TrimEnd('/').Split('/');
+        return DomainName.Parse(parts[0]) is { } host && parts[1..].All(IsSegment)
+            ? new HttpRoute { Host = host, Path = string.Concat(parts[1..].Select(part => $"/{part}")), Port = port }
+            : null;
+
+        static bool IsSegment(string segment) => segment is not ("" or "." or "..")
+            && segment.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_' or '~' or '@' or '+' or ':');
+    }
+
+    private static HttpRoute? ParseRedirect(string text) => text.Split('=').Select(DomainName.Parse).ToArray() switch
+    {
+        [{ } host] => new HttpRoute { Host = host },
+        [{ } host, { } target] when host != target && !DomainName.IsWildcard(target) =>
+            new HttpRoute { Host = host, RedirectTo = target },
+        _ => null,
+    };
+
+    private static ResponseHeader? ParseHeader(string text) =>
+        text.Split(':', 2, StringSplitOptions.TrimEntries) is [var name, var value] && IsToken(name)
+        && value.All(c => c is >= ' ' and <= '~')
+        && name.ToLowerInvariant() is not ("connection" or "content-length" or "transfer-encoding" or "upgrade")
+            ? new ResponseHeader { Name = name, Value = value }
+            : null;
+
+    /// <summary>An empty label, as from an unset variable in a Compose file, must not mean an open site.</summary>
+    private static ParsedValue<string> ParseSecretName(string text) =>
+        text.Trim() is { Length: > 0 } name ? new(name) : new("", "the name of a secret");
+
+    private static bool IsToken(string text) =>
+        text.Length is > 0 and <= 256 && text.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c));
+
+    private static string? NonEmpty(string text) => text.Length > 0 ? text : null;
+}

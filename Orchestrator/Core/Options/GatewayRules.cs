@@ -1,0 +1,102 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>Checks the options for domains and the mesh against the rest of a spec. Pure.</summary>
+public static class GatewayRules
+{
+    public const uint HttpPort = 80;
+    public const uint HttpsPort = 443;
+
+    /// <summary>Whether the label is an option for domains or the mesh.</summary>
+    public static bool Owns(string label) =>
+        (label.StartsWith("swarmnet.domain", StringComparison.Ordinal)
+            || label.StartsWith("swarmnet.http.", StringComparison.Ordinal))
+        && ServiceOptions.Find(label) is not null;
+
+    /// <summary>Also includes the options for canary traffic, which need a domain or a mesh port.</summary>
+    public static bool DependsOnProxy(string label) =>
+        Owns(label) || CanaryOptions.All.Any(option => option.Label == label);
+
+    /// <returns>an error for each option of <see cref="DependsOnProxy"/> whose value is invalid</returns>
+    public static IEnumerable<string> InvalidLabels(IReadOnlyDictionary<string, string> labels) => labels
+        .Where(label => DependsOnProxy(label.Key))
+        .Select(label => ServiceOptions.Find(label.Key)!.Validate(label.Value)).OfType<string>();
+
+    /// <returns>80 or 443 if one of the ports is or may become that TCP port of a node, otherwise 0</returns>
+    public static uint GatewayPortIn(IEnumerable<PortConfig> ports) => ports
+        .Where(port => port is { Protocol: PortProtocol.Tcp, Published: > 0 })
+        .Select(port => Includes(port, HttpPort) ? HttpPort : Includes(port, HttpsPort) ? HttpsPort : 0)
+        .FirstOrDefault(number => number > 0);
+
+    /// <param name="spec">with resolved networks</param>
+    /// <returns>the first error, or null</returns>
+    public static string? Problem(ServiceSpec spec)
+    {
+        if (!spec.Labels.Keys.Any(Owns))
+            return null;
+        var (hasDomain, hasPort) = (GatewayOptions.Domains.IsSet(spec), HttpOptions.Ports.IsSet(spec));
+        if (!hasDomain && Unused(spec, GatewayOptions.All, "--domain") is { } withoutDomain)
+            return withoutDomain;
+        if (!hasDomain && !hasPort)
+            return Unused(spec, HttpOptions.All, "--domain or --http-port");
+        return Unreachable(spec, hasDomain ? GatewayOptions.Domains : HttpOptions.Ports)
+            ?? (hasPort ? MeshProblem(spec, hasDomain) : null)
+            ?? (hasDomain ? RouteProblem(spec) : null);
+    }
+
+    private static bool Includes(PortConfig port, uint number) =>
+        port.Published <= number && number <= Math.Max(port.Published, port.PublishedEnd);
+
+    private static string? Unused(ServiceSpec spec, ServiceOption[] options, string needed) =>
+        options.Where(option => option.IsSet(spec)).ToArray() is [var first, ..] set
+            ? $"{first.Flag} (label {first.Label}) requires {needed}: add one, or remove the options that depend on it "
+                + $"({string.Join(' ', set.Select(option => $"--label-rm {option.Label}"))})"
+            : null;
+
+    private static string? Unreachable(ServiceSpec spec, ServiceOption option)
+    {
+        if (spec.Mode.IsJob)
+            return $"{option.Flag} cannot be used with a job, whose tasks end: use mode replicated or global";
+        if (spec.Template.Networks.FirstOrDefault(one => NodeNetworks.Has(one.Network)) is { } own)
+            return $"{option.Flag} cannot be used on the node-local network {own.Network}, where the proxy cannot "
+                + "reach the tasks: use an overlay network" + (option == HttpOptions.Ports ? "" : ", or no network");
+        return Dependencies.Of(spec).Where(dependency => dependency.Network)
+            .Select(source => $"{option.Flag} cannot be used with --network-from, because a sidecar has no address of "
+                + $"its own: set it on service {source.Service}, with the sidecar's port")
+            .FirstOrDefault();
+    }
+
+    private static string? MeshProblem(ServiceSpec spec, bool hasDomain) =>
+        spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin
+            ? "--http-port cannot be used with endpoint mode dnsrr, whose callers bypass the mesh: use "
+                + "--endpoint-mode vip" + (hasDomain ? ", or --domain-port instead" : "")
+        : spec.Template.Networks.IsEmpty && !hasDomain
+            ? "--http-port requires a network on which other services can call this one: add --network"
+        : null;
+
+    private static string? RouteProblem(ServiceSpec spec)
+    {
+        var domains = GatewayOptions.Domains.Of(spec);
+        if (GatewayOptions.RoutesOf(spec).CountBy(GatewayOptions.NameOf).FirstOrDefault(name => name.Value > 1).Key
+            is { } twice)
+            return $"route {twice} is listed twice in --domain and --domain-redirect: remove one of the two";
+        if (domains is [var first, ..] && DomainName.IsWildcard(first.Host)
+            && GatewayOptions.Redirects.Of(spec).FirstOrDefault(route => route.RedirectTo.Length == 0) is { } redirect)
+            return $"--domain-redirect {redirect.Host} would lead to the first domain, {first.Host}, which is a "
+                + $"wildcard: name the target, as in {redirect.Host}=HOST";
+        if (GatewayOptions.Headers.Of(spec).CountBy(header => header.Name, StringComparer.OrdinalIgnoreCase)
+            .FirstOrDefault(name => name.Value > 1).Key is { } repeated)
+            return $"header {repeated} is listed twice in {GatewayOptions.Headers.Label}: list it once, with its "
+                + "values separated by commas";
+        if (GatewayOptions.BasicAuth.IsSet(spec) && GatewayOptions.Tls.Of(spec) != TlsMode.Off
+            && domains.Any(route => route.Host == DomainName.Any))
+            return "the domain * is served over plain HTTP, where passwords would be unencrypted: name the hosts";
+        if (GatewayOptions.StripPrefix.Of(spec) && domains.All(route => route.Path.Length == 0))
+            return "--domain-strip-prefix requires a domain with a path, such as example.com/api";
+        return GatewayPortIn(spec.Endpoint?.Ports ?? []) is > 0 and var port
+            ? $"a service with a domain cannot publish port {port}, which the gateway uses on every node: remove the "
+                + "published port, and set --domain-port to its target"
+            : null;
+    }
+}

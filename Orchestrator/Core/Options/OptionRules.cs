@@ -1,0 +1,67 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>Applies the declarations in <see cref="ServiceOptions"/> to a whole spec.</summary>
+public static class OptionRules
+{
+    /// <summary>The abilities that an agent of this version reports because it implements every option.</summary>
+    public static AgentAbilities SupportedAbilities => ServiceOptions.All.Aggregate(
+        AgentAbilities.None, (all, option) => all | option.RequiredAbility | option.RequiredNetworkAbility);
+
+    /// <returns>the first error, or null if all options are valid</returns>
+    public static string? Validate(ServiceSpec spec)
+    {
+        foreach (var option in ServiceOptions.All)
+        {
+            if (option.Validate(option.TextIn(spec)) is { } error)
+                return error;
+            if (option.JobsOnly && !spec.Mode.IsJob && option.IsSet(spec))
+                return $"label {option.Label}: requires mode replicated-job or global-job";
+        }
+        return Active(spec).Select(option => option.Conflict?.Invoke(spec)).FirstOrDefault(error => error is not null);
+    }
+
+    /// <summary>The options that are active in the spec. Allocates nothing if there are none.</summary>
+    public static ImmutableArray<ServiceOption> Active(ServiceSpec spec)
+    {
+        ImmutableArray<ServiceOption> active = [];
+        if (!spec.Labels.IsEmpty)
+            foreach (var (label, text) in spec.Labels)
+                if (ServiceOptions.Find(label) is { } option && option.IsActive(text) && !active.Contains(option))
+                    active = active.Add(option);
+        if (!spec.Template.Container.Labels.IsEmpty)
+            foreach (var (label, text) in spec.Template.Container.Labels)
+                if (ServiceOptions.Find(label) is { AllowedOnContainer: true } option
+                    && !spec.Labels.ContainsKey(label) && option.IsActive(text))
+                    active = active.Add(option);
+        return active;
+    }
+
+    /// <summary>The abilities that a node needs to run a task.</summary>
+    /// <param name="revision">the task's revision, which supplies the options that replace tasks</param>
+    /// <param name="current">the service's current spec, which supplies all other options</param>
+    public static AgentAbilities RequiredAbilities(ServiceSpec revision, ServiceSpec current)
+    {
+        var required = AgentAbilities.None;
+        foreach (var option in Active(revision))
+            required |= option.ReplacesTasks ? option.RequiredAbility : AgentAbilities.None;
+        foreach (var option in Active(current))
+            required |= option.ReplacesTasks ? AgentAbilities.None : option.RequiredAbility;
+        foreach (var member in revision.Template.PodContainers())
+            foreach (var option in Active(revision.ViewOf(member)))
+                required |= member.Options.ContainsKey(option.Label) ? option.RequiredAbility : AgentAbilities.None;
+        return required;
+    }
+
+    /// <summary>The label of an option that requires one of the abilities, preferably one in the spec, or null.
+    /// </summary>
+    public static string? LabelRequiring(AgentAbilities abilities, ServiceSpec spec)
+    {
+        if (abilities != AgentAbilities.None)
+            foreach (var option in Active(spec).Concat(ServiceOptions.All))
+                if ((option.RequiredAbility & abilities) != 0)
+                    return option.Label;
+        return null;
+    }
+}

@@ -1,0 +1,34 @@
+using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>
+/// The <see cref="ServiceOptions"/> that concern one container. As service labels they apply to the main container
+/// only; another container has its own in <see cref="PodContainer.Options"/>.
+/// </summary>
+public static class PerContainerOptions
+{
+    private static readonly ImmutableArray<string> ProbePrefixes =
+        [$"{LabelNames.Prefix}ready.", $"{LabelNames.Prefix}live.", $"{LabelNames.Prefix}startup."];
+
+    private static readonly ImmutableArray<string> Labels =
+    [
+        PodOptions.PreStop.Label, PodOptions.PreStopSleep.Label, ServiceOptions.Pull.Label,
+        ContainerOptions.RunAsNonRoot.Label, ContainerOptions.ExpandsVariables.Label, ServiceOptions.Privileged.Label,
+        ServiceOptions.Devices.Label, ServiceOptions.AppArmorProfile.Label, ServiceOptions.DockerSocket.Label,
+    ];
+
+    /// <summary>All of them, for messages.</summary>
+    public static string List => string.Join(", ", ProbePrefixes.Select(prefix => prefix + "*").Concat(Labels));
+
+    public static bool Contains(string label) => IsProbe(label) || Labels.Contains(label);
+
+    public static bool IsProbe(string label) =>
+        ProbePrefixes.Any(prefix => label.StartsWith(prefix, StringComparison.Ordinal));
+
+    /// <summary>The service's labels as they apply to an init container or sidecar.</summary>
+    public static ImmutableSortedDictionary<string, string> LabelsOf(
+        ImmutableSortedDictionary<string, string> serviceLabels, PodContainer member) =>
+        serviceLabels.RemoveRange(serviceLabels.Keys.Where(Contains)).SetItems(member.Options);
+}

@@ -1,0 +1,140 @@
+using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>The options of a readiness, liveness or startup probe: one target, and the timing.</summary>
+public sealed class ProbeOptions
+{
+    private const int MaxRetries = 1000;
+    private const int FirstFormat = 8;
+    private const int PodsFormat = 14;
+
+    private static readonly TimeSpan MinPeriod = TimeSpan.FromMilliseconds(100);
+
+    private readonly ServiceOption<TimeSpan> _interval;
+    private readonly ServiceOption<TimeSpan> _timeout;
+    private readonly ServiceOption<TimeSpan> _startPeriod;
+    private readonly ServiceOption<int> _retries;
+    private readonly ServiceOption<TimeSpan> _initialDelay;
+    private readonly ServiceOption<ImmutableArray<string>> _headers;
+    private readonly ServiceOption<bool> _followsRedirects;
+    private readonly ServiceOption<int>? _successes;
+
+    /// <param name="name">in labels and flags</param>
+    /// <param name="kind">in help</param>
+    internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
+    {
+        var format = name == "startup" ? PodsFormat : FirstFormat;
+        Prefix = $"{LabelNames.Prefix}{name}.";
+        Targets =
+        [
+            Declare("cmd", ProbeSyntax.Command, null, format,
+                $"Shell command of the {kind} probe; a task that fails the probe is {onFailure}"),
+            Declare("http", ProbeSyntax.Http, null, format,
+                $"Port and path of an HTTP {kind} probe, such as :8080/healthz"),
+            Declare("tcp", ProbeSyntax.Tcp, null, format, $"Port of a TCP {kind} probe"),
+            Declare("exec", ProbeSyntax.Exec, null, PodsFormat,
+                $"Program and arguments of the {kind} probe as a JSON array; runs without a shell"),
+            Declare("grpc", ProbeSyntax.Grpc, null, PodsFormat,
+                $"Port and optional service of a gRPC {kind} probe, such as 9090 or 9090/orders"),
+        ];
+        var period = OptionTypes.Duration();
+        _interval = Declare("interval", period, "10s", format, $"Interval between {kind} probes");
+        _timeout = Declare("timeout", period, "5s", format, $"Timeout of each {kind} probe");
+        _startPeriod = Declare("start-period", period, startPeriod, format,
+            $"Time after a task starts during which {kind} probe failures are not counted");
+        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), "3", format,
+            $"Consecutive {kind} probe failures before the task is {onFailure}");
+        _initialDelay = Declare("initial-delay", period, "0s", PodsFormat,
+            $"Time after a task starts before its first {kind} probe");
+        _headers = Declare("http-headers", ProbeSyntax.Headers, null, PodsFormat,
+            $"Request header of an HTTP {kind} probe as 'Name: value', or a JSON array of headers");
+        _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false", PodsFormat,
+            $"Follow redirects to the same host in an HTTP {kind} probe");
+        All = [.. Targets, _interval, _timeout, _startPeriod, _retries, _initialDelay, _headers, _followsRedirects];
+        if (name == "ready")
+        {
+            _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", PodsFormat,
+                $"Consecutive {kind} probe successes before the task is ready");
+            All = All.Add(_successes);
+        }
+
+        ServiceOption<T> Declare<T>(string setting, OptionType<T> type, string? defaultText, int since, string help) =>
+            new(Prefix + setting, type, defaultText)
+            {
+                Flag = $"--{name}-{setting}",
+                Help = help,
+                ReplacesTasks = true,
+                RequiredFormat = since,
+                RequiredAbility = since == FirstFormat ? AgentAbilities.ProbesAndFencing : AgentAbilities.Pods,
+                Conflict = Conflict,
+            };
+    }
+
+    public static ImmutableArray<ProbeOptions> Kinds =>
+        [ServiceOptions.Readiness, ServiceOptions.Liveness, ServiceOptions.Startup];
+
+    public string Prefix { get; }
+
+    /// <summary>Mutually exclusive, in the order of <see cref="ProbeWay"/>.</summary>
+    public ImmutableArray<ServiceOption<string?>> Targets { get; }
+
+    public ServiceOption Http => Targets[(int)ProbeWay.Http];
+
+    /// <summary>The settings that only an HTTP probe may have.</summary>
+    public ImmutableArray<ServiceOption> HttpSettings => [_headers, _followsRedirects];
+
+    public ImmutableArray<ServiceOption> All { get; }
+
+    public static bool IsProbeLabel(string label) => ServiceOptions.Readiness.Owns(label)
+        || ServiceOptions.Liveness.Owns(label) || ServiceOptions.Startup.Owns(label);
+
+    /// <summary>A container with these options is not ready until a probe has succeeded.</summary>
+    public static bool DelaysReadiness(IReadOnlyDictionary<string, string> labels) =>
+        ServiceOptions.Readiness.Read(labels) is not null || ServiceOptions.Startup.Read(labels) is not null;
+
+    public bool Owns(string label) => label.StartsWith(Prefix, StringComparison.Ordinal);
+
+    /// <returns>null if the service does not have this probe</returns>
+    public TaskProbe? Read(IReadOnlyDictionary<string, string> labels)
+    {
+        for (var way = 0; way < Targets.Length; way++)
+            if (Targets[way].Read(labels) is { } target)
+                return new TaskProbe((ProbeWay)way, target, new HealthCheck
+                {
+                    Interval = _interval.Read(labels),
+                    Timeout = _timeout.Read(labels),
+                    StartPeriod = _startPeriod.Read(labels),
+                    Retries = _retries.Read(labels),
+                })
+                {
+                    Headers = _headers.Read(labels),
+                    FollowsRedirects = _followsRedirects.Read(labels),
+                    InitialDelay = _initialDelay.Read(labels),
+                    Successes = _successes?.Read(labels) ?? 1,
+                };
+        return null;
+    }
+
+    private string? Conflict(ServiceSpec spec)
+    {
+        var labels = All.Select(option => option.Label).ToArray();
+        if (spec.Labels.Keys.Where(Owns).Except(labels).FirstOrDefault() is { } unknown)
+            return $"label {unknown}: unknown probe setting: expected one of "
+                + string.Join(", ", labels.Select(label => label[Prefix.Length..]));
+        // Not part of the type, because a shorter period in a stored spec still applies.
+        foreach (var period in new[] { _interval, _timeout })
+            if (period.Read(spec.Labels) < MinPeriod)
+                return $"label {period.Label}: must be at least {MinPeriod.TotalMilliseconds}ms";
+        return Targets.Where(target => target.IsSet(spec)).ToArray() switch
+        {
+            [] => $"labels {Prefix}*: the probe has no target: set one of "
+                + string.Join(", ", Targets.Select(target => target.Label)),
+            [var first, var second, ..] => $"labels {first.Label} and {second.Label} are mutually exclusive",
+            _ when !Http.IsSet(spec) && HttpSettings.FirstOrDefault(option => option.IsSet(spec)) is { } setting =>
+                $"label {setting.Label}: requires {Http.Label}",
+            _ => null,
+        };
+    }
+}

@@ -1,0 +1,75 @@
+using System.Text.Json;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>The value types of <see cref="ProbeOptions"/>.</summary>
+public static class ProbeSyntax
+{
+    private const int MaxHeaders = 64;
+    private const int MaxServiceName = 1024;
+
+    public static OptionType<string?> Command { get; } = Target("command", CommandOf, "a shell command");
+
+    public static OptionType<string?> Http { get; } = Target("address", text => AddressOf(text.Trim()),
+        "a port and path of the task, such as :8080/healthz or https://localhost:8443/healthz");
+
+    public static OptionType<string?> Tcp { get; } =
+        Target("port", text => PortOf(text.Trim().TrimStart(':')), "a port such as 5432");
+
+    public static OptionType<string?> Exec { get; } = Target("json", text => ArgumentsOf(text).IsEmpty ? null : text,
+        "a JSON array such as [\"pg_isready\", \"-q\"]");
+
+    public static OptionType<string?> Grpc { get; } = Target("port", text => GrpcOf(text.Trim().TrimStart(':')),
+        "a port and optional service, such as 9090 or 9090/orders");
+
+    public static OptionType<ImmutableArray<string>> Headers { get; } = new("header", ParseHeaders)
+    {
+        Empty = [],
+        Normalize = text => text.Length == 0 || text.TrimStart().StartsWith('[')
+            ? text
+            : $"[\"{JsonEncodedText.Encode(text)}\"]",
+    };
+
+    /// <returns>the command line of an exec probe; empty if the text is invalid</returns>
+    public static ImmutableArray<string> ArgumentsOf(string text) =>
+        OptionTypes.JsonList.Parse(text) is ([{ Length: > 0 }, ..] arguments, null)
+        && !arguments.Any(argument => argument.Contains('\0', StringComparison.Ordinal)) ? arguments : [];
+
+    private static OptionType<string?> Target(string name, Func<string, string?> parse, string expected) =>
+        new(name, text => parse(text) is { } target ? new(target) : new(null, expected));
+
+    private static string? CommandOf(string text) =>
+        text.Trim().Length > 0 && !text.Contains('\0', StringComparison.Ordinal) ? text : null;
+
+    private static string? PortOf(string text) => OptionTypes.ParsePort(text) > 0 ? text : null;
+
+    private static string? GrpcOf(string text) =>
+        PortOf(text.Split('/')[0]) is not null && text.Length <= MaxServiceName && !text.Any(char.IsControl)
+            ? text
+            : null;
+
+    /// <summary>Accepts <c>8080/x</c>, <c>:8080/x</c>, <c>/x</c>, <c>localhost:8080/x</c> or a full URL.</summary>
+    private static string? AddressOf(string text)
+    {
+        var end = text.IndexOfAny(['/', '?']);
+        var beginsWithPort = PortOf(end < 0 ? text : text[..end]) is not null;
+        var whole = text.Contains("://", StringComparison.Ordinal) ? text
+            : beginsWithPort ? $"http://localhost:{text}"
+            : text.Length > 0 && text[0] is ':' or '/' ? $"http://localhost{text}"
+            : $"http://{text}";
+        return Uri.TryCreate(whole, UriKind.Absolute, out var address)
+            && (address.Scheme == Uri.UriSchemeHttp || address.Scheme == Uri.UriSchemeHttps)
+            && (address.IsLoopback || address.Host == "0.0.0.0") && address.Port > 0 && address.UserInfo.Length == 0
+            ? $"{address.Scheme}://localhost:{address.Port}{address.PathAndQuery}"
+            : null;
+    }
+
+    private static ParsedValue<ImmutableArray<string>> ParseHeaders(string text) =>
+        OptionTypes.JsonList.Parse(text) is ({ Length: <= MaxHeaders } headers, null) && headers.All(IsHeader)
+            ? new(headers)
+            : new([], $"a JSON array of at most {MaxHeaders} ASCII headers, such as [\"Host: example.com\"]");
+
+    private static bool IsHeader(string header) => header.Split(':', 2) is [{ Length: > 0 } name, var value]
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c, StringComparison.Ordinal))
+        && value.All(c => c is '\t' or (>= ' ' and <= '~'));
+}

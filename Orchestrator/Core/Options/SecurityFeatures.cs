@@ -1,0 +1,16 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>The security settings that only an agent with <see cref="AgentAbilities.Teams"/> applies.</summary>
+public static class SecurityFeatures
+{
+    /// <summary>The first feature of the spec that an older agent would ignore.</summary>
+    public static string? FirstOf(ServiceSpec spec, HostRestrictions restrictions) =>
+        spec.Template.Container.Profiles is not null || ServiceOptions.AppArmorProfile.Of(spec).Length > 0
+            ? "seccomp, AppArmor and SELinux settings"
+        : NodeAllowances.RequiredBy(spec.Labels) != AgentAbilities.None ? "privileged tasks, devices and host PID"
+        : ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? "service accounts"
+        : restrictions != HostRestrictions.None ? "services of users without host permissions"
+        : null;
+}

@@ -1,0 +1,210 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.Core.Plugins;
+
+/// <summary>
+/// Owns one <see cref="PluginRunner"/> for each plugin that this daemon is meant to run. It has no loop of its own,
+/// and no method but the calls waits for a plugin.
+/// </summary>
+internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILogger log) : IPlugins, IAsyncDisposable
+{
+    private readonly PluginDirectory _directory = new(options.PluginDirectory);
+    private readonly Lock _gate = new();
+    private readonly List<PluginRunner> _locals = [];
+
+    /// <summary>By plugin: the stop of its last runner.</summary>
+    private readonly Dictionary<string, Task> _stops = new(StringComparer.Ordinal);
+
+    private volatile Roster _roster = new([]);
+    private ImmutableArray<PluginRecord> _assigned = [];
+    private ImmutableArray<PluginRecord>? _replicated;
+    private int _localCount;
+    private bool _isDisposed;
+
+    /// <summary>The plugins that the cluster has enabled for this node.</summary>
+    public ImmutableArray<PluginReport> Supervised => [.. _roster.Runners.Select(runner => runner.Report)];
+
+    /// <summary>The plugins of <see cref="StartLocal"/>.</summary>
+    public ImmutableArray<PluginReport> Local
+    {
+        get
+        {
+            lock (_gate)
+                return [.. _locals.Select(runner => runner.Report)];
+        }
+    }
+
+    public static string NoResponse(TimeSpan limit) =>
+        $"no response within {DurationSyntax.Format(limit.Ticks * TimeSpan.NanosecondsPerTick)}";
+
+    /// <summary>Sets the plugins that the agent's session has delivered.</summary>
+    public void Assign(ImmutableArray<PluginRecord> plugins)
+    {
+        lock (_gate)
+        {
+            _assigned = plugins;
+            Reconcile();
+        }
+    }
+
+    /// <summary>Sets the plugins from a manager's own state, which replace the assigned ones.</summary>
+    /// <param name="plugins">null when the node stops being a manager</param>
+    public void Replicate(ImmutableArray<PluginRecord>? plugins)
+    {
+        lock (_gate)
+        {
+            _replicated = plugins;
+            Reconcile();
+        }
+    }
+
+    /// <summary>Reads the plugin directory, and adds the state of the processes.</summary>
+    /// <param name="name">empty for all plugins</param>
+    public ImmutableArray<PluginReport> Inspect(string name)
+    {
+        var supervised = Supervised;
+        var names = name.Length > 0 ? [name] : _directory.Names().Union(supervised.Select(report => report.Name));
+        return
+        [
+            .. from found in names.Select(_directory.Inspect)
+               let running = supervised.FirstOrDefault(report => report.Name == found.Name)
+               select running is null ? found : running with
+               {
+                   Manifest = found.Manifest ?? running.Manifest,
+                   FileError = found.Error,
+                   Error = running.Phase == PluginPhase.Running && found.Error.Length > 0
+                       ? PluginRunner.CannotRestart(found.Error)
+                       : running.Error,
+               },
+        ];
+    }
+
+    public async IAsyncEnumerable<ImmutableArray<PluginRecord>> WatchAsync(
+        [EnumeratorCancellation] CancellationToken ct)
+    {
+        while (true)
+        {
+            var roster = _roster;
+            yield return [.. roster.Runners.Select(runner => runner.Record)];
+            await roster.Replaced.Task.WaitAsync(ct);
+        }
+    }
+
+    public Task<PluginResponse> CallAsync(PluginRecord plugin, PluginCall request, CancellationToken ct) =>
+        WithinLimitAsync(plugin, request, async timeout =>
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
+            while (true)
+            {
+                var roster = _roster;
+                if (roster.Find(plugin.Name) is { } runner && runner.Record.Meta.Version >= plugin.Meta.Version
+                    && await runner.CallAsync(request, timeout, ct) is { } response)
+                    return response;
+                await roster.Replaced.Task.WaitAsync(either.Token);
+            }
+        }, ct);
+
+    public ILocalPlugin StartLocal(string name, ExtensionPoints point, IReadOnlyDictionary<string, string> settings)
+    {
+        var record = new PluginRecord
+        {
+            Name = name, Enabled = true, Points = point, Settings = StringMap.Empty.SetItems(settings),
+        };
+        var found = _directory.Inspect(name);
+        var problem = found.Manifest is { } manifest
+            ? PluginSettings.Undeclared(manifest, settings.Keys) ?? PluginSettings.Conflict(manifest, record)
+            : found.Error;
+        if (problem is not null)
+            throw new PluginUnavailableException(name, problem);
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            _locals.Add(new PluginRunner(
+                record, options, time, log, new($"{name}.{++_localCount}.sock", Task.CompletedTask)));
+            return new LocalPlugin(this, _locals[^1]);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Task[] stops;
+        lock (_gate)
+        {
+            _isDisposed = true;
+            Reconcile();
+            stops = [.. _stops.Values, .. _locals.Select(StopAsync)];
+            _locals.Clear();
+        }
+        // A runner may be stuck in a read of its files. Its process ends with the daemon in any case.
+        await Task.WhenAll(stops).WaitAsync(options.StopGrace * 2, time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void Reconcile()
+    {
+        var (old, wanted) = (_roster, _isDisposed ? [] : _replicated ?? _assigned);
+        var outdated = old.Runners.RemoveAll(runner => wanted.Any(
+            plugin => plugin.Name == runner.Record.Name && plugin.Meta.Version == runner.Record.Meta.Version));
+        if (outdated.IsEmpty && wanted.Length == old.Runners.Length)
+            return;
+        foreach (var runner in outdated)
+            _stops[runner.Record.Name] = StopAsync(runner);
+        _roster = new Roster(
+        [
+            .. wanted.Select(plugin => old.Find(plugin.Name) is { } kept && !outdated.Contains(kept)
+                ? kept
+                : new PluginRunner(
+                    plugin, options, time, log,
+                    new($"{plugin.Name}.sock", _stops.GetValueOrDefault(plugin.Name, Task.CompletedTask)))),
+        ]);
+        old.Replaced.TrySetResult();
+    }
+
+    private static Task StopAsync(PluginRunner runner) => runner.DisposeAsync().AsTask();
+
+    private async Task<PluginResponse> WithinLimitAsync(
+        PluginRecord plugin, PluginCall request, Func<CancellationToken, Task<PluginResponse>> call,
+        CancellationToken ct)
+    {
+        var limit = request.Timeout ?? plugin.Timeout;
+        using var timeout = new CancellationTokenSource(limit, time);
+        try
+        {
+            return await call(timeout.Token);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            ct.ThrowIfCancellationRequested();
+            throw new PluginUnavailableException(plugin.Name, e is IOException ? e.Message : NoResponse(limit));
+        }
+    }
+
+    private async Task StopLocalAsync(PluginRunner runner)
+    {
+        bool isOurs;
+        lock (_gate)
+            isOurs = _locals.Remove(runner);
+        if (isOurs)
+            await runner.DisposeAsync();
+    }
+
+    private sealed record Roster(ImmutableArray<PluginRunner> Runners)
+    {
+        public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public PluginRunner? Find(string name) => Runners.FirstOrDefault(runner => runner.Record.Name == name);
+    }
+
+    private sealed class LocalPlugin(PluginHost host, PluginRunner runner) : ILocalPlugin
+    {
+        public Task<PluginResponse> CallAsync(PluginCall request, CancellationToken ct) => host.WithinLimitAsync(
+            runner.Record, request,
+            async timeout => await runner.CallAsync(request, timeout, ct) ?? throw new IOException("it was stopped"),
+            ct);
+
+        public async ValueTask DisposeAsync() => await host.StopLocalAsync(runner);
+    }
+}

@@ -1,0 +1,39 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Plugins;
+
+/// <summary>Compares the values of settings with a manifest. Pure.</summary>
+internal static class PluginSettings
+{
+    /// <summary>
+    /// The values with the manifest's defaults. Undeclared values stay, so that a setting of the plugin's next version
+    /// can be set while nodes still have the current one.
+    /// </summary>
+    public static ImmutableSortedDictionary<string, string> Effective(
+        PluginManifest manifest, IReadOnlyDictionary<string, string> values) => StringMap.Empty
+        .SetItems(manifest.Settings.Where(setting => setting.Default is not null)
+            .Select(setting => KeyValuePair.Create(setting.Name, setting.Default!)))
+        .SetItems(values);
+
+    /// <returns>null if the manifest declares every name</returns>
+    public static string? Undeclared(PluginManifest manifest, IEnumerable<string> names) =>
+        names.FirstOrDefault(name => manifest.Settings.All(setting => setting.Name != name)) is not { } unknown ? null
+        : manifest.Settings.IsEmpty ? $"unknown setting \"{unknown}\": the plugin has no settings"
+        : $"unknown setting \"{unknown}\": use {string.Join(", ", manifest.Settings.Select(setting => setting.Name))}";
+
+    /// <returns>why a plugin with this manifest cannot run as the record says; null if it can</returns>
+    public static string? Conflict(PluginManifest manifest, PluginRecord record)
+    {
+        if ((record.Points & ~manifest.Points) is var lacking and not ExtensionPoints.None)
+            return $"version {manifest.Version} lacks the extension point {string.Join(", ", PluginWords.Of(lacking))}";
+        return manifest.Settings.FirstOrDefault(
+            setting => setting.Required && record.Settings.GetValueOrDefault(setting.Name, "").Length == 0) is { } unset
+            ? $"the required setting \"{unset.Name}\" is not set"
+            : null;
+    }
+
+    /// <summary>A value stays secret if either the record or the manifest says so.</summary>
+    public static bool IsSecret(PluginManifest? manifest, PluginRecord record, string name) =>
+        record.SecretSettings.Contains(name)
+        || (manifest is not null && manifest.Settings.Any(setting => setting.Secret && setting.Name == name));
+}

@@ -1,0 +1,37 @@
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Core.Plugins;
+
+/// <summary>The place for one process's socket, in a directory that only the daemon's user can enter.</summary>
+internal sealed class PluginSocket : IDisposable
+{
+    private const int MaxPathBytes = 107;
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private readonly SafeFileHandle _directory;
+    private readonly string _name;
+
+    /// <summary>Removes the socket that a killed process has left.</summary>
+    public PluginSocket(string directory, string name)
+    {
+        Directory.CreateDirectory(directory, OwnerOnly);
+        (_directory, _name) = (FileCalls.OpenRoot(directory), name);
+        FileCalls.Delete(_directory, name);
+        var path = Path.Combine(directory, name);
+        Address = Encoding.UTF8.GetByteCount(path) <= MaxPathBytes
+            ? path
+            : $"/proc/{LibC.getpid()}/fd/{_directory.DangerousGetHandle()}/{name}";
+    }
+
+    /// <summary>Fits a socket address: a longer path is replaced by one through the daemon's descriptor.</summary>
+    public string Address { get; }
+
+    public void Dispose()
+    {
+        FileCalls.Delete(_directory, _name);
+        _directory.Dispose();
+    }
+}

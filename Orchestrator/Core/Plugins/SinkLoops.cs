@@ -1,0 +1,70 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Plugins;
+
+/// <summary>
+/// Runs one loop for each enabled plugin of an extension point, and restarts it when the plugin's record changes. A
+/// loop that fails is logged and restarted: a sink never stops the daemon.
+/// </summary>
+/// <param name="feed">runs until it is cancelled</param>
+internal sealed partial class SinkLoops(
+    IPlugins plugins, ExtensionPoints point, Func<PluginRecord, CancellationToken, Task> feed, TimeProvider clock,
+    ILogger log)
+{
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(10);
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var running = new Dictionary<(string Name, ulong Version), (CancellationTokenSource Stop, Task Loop)>();
+        try
+        {
+            await foreach (var enabled in plugins.WatchAsync(ct))
+            {
+                var wanted = enabled.Where(plugin => plugin.Serves(point))
+                    .ToDictionary(plugin => (plugin.Name, plugin.Meta.Version));
+                foreach (var key in running.Keys.Except(wanted.Keys).ToArray())
+                    await StopAsync(key);
+                foreach (var (key, plugin) in wanted.Where(pair => !running.ContainsKey(pair.Key)))
+                {
+                    var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+                    running[key] = (stop, FeedAsync(plugin, stop.Token));
+                }
+            }
+        }
+        finally
+        {
+            foreach (var key in running.Keys.ToArray())
+                await StopAsync(key);
+        }
+
+        async Task StopAsync((string, ulong) key)
+        {
+            running.Remove(key, out var entry);
+            await entry.Stop.CancelAsync();
+            await entry.Loop;
+            entry.Stop.Dispose();
+        }
+    }
+
+    private async Task FeedAsync(PluginRecord plugin, CancellationToken ct)
+    {
+        await Task.Yield();
+        while (!ct.IsCancellationRequested)
+        {
+            try
+            {
+                await feed(plugin, ct);
+            }
+            catch (Exception e)
+            {
+                if (!ct.IsCancellationRequested)
+                    LogFailed(log, plugin.Name, e);
+            }
+            await Task.Delay(RestartDelay, clock, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Error, "plugin {Plugin}: an internal error in swarmnet interrupted the delivery, resuming")]
+    private static partial void LogFailed(ILogger logger, string plugin, Exception exception);
+}

@@ -1,0 +1,76 @@
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Core.Plugins;
+
+/// <summary>
+/// Checks that only root and the daemon's user can change or replace files. A plugin runs as the daemon's user, so any
+/// other writer could become that user.
+/// </summary>
+internal static class TrustedFiles
+{
+    private const int MaxLinks = 40;
+    private const int MaxEntries = 50_000;
+    private const UnixFileMode OthersWrite = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+
+    /// <summary>Checks the folder, all files in it, the targets of its links, and the directories above them.</summary>
+    /// <exception cref="IOException">names the first file that others can change</exception>
+    public static void RequireTree(string folder)
+    {
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        var open = new Stack<string>([Resolve(folder)]);
+        while (open.TryPop(out var path))
+        {
+            if (!seen.Add(path) || FileCalls.Stat(path, followsLink: false) is not { } facts)
+                continue;
+            if (seen.Count > MaxEntries)
+                throw new IOException($"{folder} has more than {MaxEntries} files");
+            Require(path, facts, allowsSticky: false);
+            if (facts.Kind == PathKind.Link)
+                open.Push(Resolve(path));
+            else if (facts.Kind == PathKind.Directory)
+                foreach (var entry in Directory.EnumerateFileSystemEntries(path))
+                    open.Push(entry);
+        }
+    }
+
+    /// <summary>Follows the links of an absolute path, and checks each step.</summary>
+    /// <exception cref="IOException">others can change a step, or it does not exist</exception>
+    public static string Resolve(string path)
+    {
+        var (current, links) = ("/", 0);
+        var parts = new Stack<string>();
+        Push(path);
+        while (parts.TryPop(out var part))
+        {
+            var next = Path.GetFullPath(Path.Join(current, part));
+            var facts = FileCalls.Stat(next, followsLink: false) ?? throw new IOException($"{next} does not exist");
+            Require(next, facts, allowsSticky: true);
+            if (facts.Kind != PathKind.Link)
+                current = next;
+            else if (++links > MaxLinks)
+                throw new IOException($"{path} has too many levels of symbolic links");
+            else
+                Push(new FileInfo(next).LinkTarget ?? part);
+        }
+        return current;
+
+        void Push(string target)
+        {
+            current = target[0] == '/' ? "/" : current;
+            foreach (var name in Enumerable.Reverse(target.Split('/', StringSplitOptions.RemoveEmptyEntries)))
+                parts.Push(name);
+        }
+    }
+
+    /// <param name="allowsSticky">others can add entries to a sticky directory, but cannot replace ours</param>
+    private static void Require(string path, FileFacts facts, bool allowsSticky)
+    {
+        if (facts.User != 0 && facts.User != (int)LibC.geteuid())
+            throw new IOException($"{path} belongs to user {(uint)facts.User}, not to root or the daemon's user: "
+                + "change its owner with chown");
+        var isSticky = facts.Kind == PathKind.Directory && facts.Mode.HasFlag(UnixFileMode.StickyBit);
+        if (facts.Kind != PathKind.Link && (facts.Mode & OthersWrite) != 0 && !(isSticky && allowsSticky))
+            throw new IOException($"{path} is writable by its group or by all users: run chmod go-w on it");
+    }
+}

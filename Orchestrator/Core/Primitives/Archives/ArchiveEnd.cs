@@ -1,0 +1,31 @@
+using Orchestrator.Core.Primitives.Tunnels;
+
+namespace Orchestrator.Core.Primitives.Archives;
+
+/// <summary>Checks that a tar archive which is relayed without parsing has its end marker.</summary>
+internal sealed class ArchiveEnd
+{
+    private const int MarkerBytes = 1024;
+    private const int MagicOffset = 257;
+
+    private readonly byte[] _start = new byte[MagicOffset + 5];
+    private long _length;
+    private long _trailingZeros;
+
+    public void Add(ReadOnlySpan<byte> data)
+    {
+        if (_length < _start.Length)
+            data[..Math.Min(data.Length, _start.Length - (int)_length)].CopyTo(_start.AsSpan((int)_length));
+        var last = data.LastIndexOfAnyExcept((byte)0);
+        _trailingZeros = last < 0 ? _trailingZeros + data.Length : data.Length - last - 1;
+        _length += data.Length;
+    }
+
+    /// <summary>Accepts any other format, such as a compressed archive, whose reader notices truncation.</summary>
+    /// <exception cref="TaskAccessException">the marker is missing</exception>
+    public void Require()
+    {
+        if (_trailingZeros < MarkerBytes && (_length == 0 || _start.AsSpan(MagicOffset).SequenceEqual("ustar"u8)))
+            throw new TaskAccessException(TaskFailure.Failed, "the archive is truncated");
+    }
+}

@@ -1,0 +1,237 @@
+using System.Formats.Tar;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.Core.Primitives.Tunnels;
+
+namespace Orchestrator.Core.Primitives.Archives;
+
+/// <summary>
+/// Extracts an untrusted tar archive as it arrives. Every path is opened one component at a time from the target
+/// directory, without following links, so neither an entry nor a concurrent process can redirect a write.
+/// </summary>
+/// <param name="keepsOwners">also keeps the setuid and setgid bits, which are unsafe under another owner</param>
+/// <param name="warn">receives a line for each skipped entry</param>
+internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
+{
+    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private const UnixFileMode Usual = Private | UnixFileMode.GroupRead | UnixFileMode.GroupExecute
+        | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+
+    private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
+    private readonly string _temporary = $".swarmnet-{Path.GetRandomFileName()}";
+    private readonly List<(string[] Path, TarEntry Entry)> _directories = [];
+    private string _target = "";
+
+    /// <summary>What a destination path is, and the path of the file if it is a link to one.</summary>
+    public static (string Path, PathKind Kind) Examine(string destination)
+    {
+        var path = destination.TrimEnd('/') is { Length: > 0 } trimmed ? trimmed : "/";
+        var kind = FileCalls.Stat(path, followsLink: true)?.Kind ?? PathKind.Missing;
+        var isLink = kind is PathKind.File or PathKind.Missing && path == destination
+            && FileCalls.Stat(path, followsLink: false)?.Kind == PathKind.Link;
+        return (isLink ? File.ResolveLinkTarget(path, returnFinalTarget: true)!.FullName : destination, kind);
+    }
+
+    /// <summary>Extracts all entries into an existing directory.</summary>
+    public void ExtractInto(Stream archive, string directory) => Extract(archive, _ => (directory, path => path));
+
+    /// <summary>Extracts the archive of one source path. Only the source's copy is created or changed.</summary>
+    /// <param name="source">the result of <see cref="CopyPlan.NameOf"/></param>
+    public void ExtractCopy(Stream archive, string source, string destination) => Extract(archive, first =>
+    {
+        var isContents = source == CopyPlan.Contents;
+        var isDirectory = isContents || first.EntryType == TarEntryType.Directory;
+        // An earlier download may have created a link here. The kernel still follows one before a trailing slash.
+        var found = FileCalls.Stat(destination, followsLink: false)?.Kind ?? Examine(destination).Kind;
+        if (found == PathKind.Link && Path.GetDirectoryName(Path.GetFullPath(destination)) == "/dev")
+            found = PathKind.Special; // root must not replace /dev/stdout
+        if (found == PathKind.Link && isDirectory)
+        {
+            File.Delete(destination); // other entries replace it by a rename
+            found = PathKind.Missing;
+        }
+        var plan = CopyPlan.For(source, isDirectory, destination, found);
+        string[] root = isContents ? [] : [.. Split(first.Name).Take(1)];
+        string[] copy = plan.Name == CopyPlan.Contents ? [] : [plan.Name];
+        return (plan.Directory, names => names.AsSpan().StartsWith(root)
+            ? [.. copy, .. names.AsSpan(root.Length)]
+            : throw Refusal(string.Join('/', names), "is not part of the requested path"));
+    });
+
+    /// <summary>A leading slash is dropped, as tar does.</summary>
+    private static string[] Split(string name)
+    {
+        string[] parts = [.. name.Split('/').Where(part => part is not ("" or "."))];
+        return parts.Contains("..") || name.Contains('\0', StringComparison.Ordinal)
+            ? throw Refusal(name, "leads outside the destination")
+            : parts;
+    }
+
+    private static TaskAccessException Refusal(string name, string reason) =>
+        new(TaskFailure.Failed, $"the archive's entry {name} {reason}");
+
+    private static TarEntry? Next(TarReader reader)
+    {
+        try
+        {
+            TarEntry? entry;
+            do
+                entry = reader.GetNextEntry();
+            while (entry?.EntryType == TarEntryType.GlobalExtendedAttributes);
+            return entry;
+        }
+        catch (EndOfStreamException)
+        {
+            throw new TaskAccessException(TaskFailure.Failed, "the archive is truncated");
+        }
+        catch (Exception e) when (e is InvalidDataException or FormatException or OverflowException
+            or ArgumentException or InvalidOperationException or NotSupportedException or OutOfMemoryException)
+        {
+            throw new TaskAccessException(TaskFailure.Failed, $"the data is not a valid tar archive: {e.Message}");
+        }
+    }
+
+    private void Extract(Stream archive, Func<TarEntry, (string Directory, Func<string[], string[]> Map)> plan)
+    {
+        using var reader = new TarReader(archive, leaveOpen: true);
+        if (Next(reader) is { } first)
+        {
+            (_target, var map) = plan(first);
+            using var root = FileCalls.OpenRoot(_target);
+            for (var entry = first; entry is not null; entry = Next(reader))
+                Create(root, entry, map);
+            // Last and deepest first: a mode may forbid writing, and each new entry changes the parent's time.
+            foreach (var (path, entry) in _directories.OrderByDescending(directory => directory.Path.Length))
+            {
+                using var directory = OpenDirectory(root, path, createMode: null);
+                SetOwner(directory, ".", entry, path);
+                SetModeAndTime(directory, entry);
+            }
+        }
+        // The reader stops at the first empty header. Only padding may follow.
+        while (archive.Read(_buffer) is var count and > 0)
+            if (_buffer.AsSpan(0, count).ContainsAnyExcept((byte)0))
+                throw new TaskAccessException(TaskFailure.Failed, "the archive has data after its end marker");
+    }
+
+    private void Create(SafeFileHandle root, TarEntry entry, Func<string[], string[]> map)
+    {
+        var path = map(Split(entry.Name));
+        var isDirectory = entry.EntryType == TarEntryType.Directory;
+        if (path.Length == 0)
+        {
+            if (isDirectory)
+                return; // the destination keeps its own mode and owner
+            throw Refusal(entry.Name, "would replace the destination directory");
+        }
+        using var parent = OpenDirectory(root, path[..^1], Usual);
+        if (isDirectory)
+        {
+            OpenChild(parent, path, Private).Dispose();
+            _directories.Add((path, entry));
+            return;
+        }
+
+        // The rename replaces a link instead of following it, and a failed copy leaves the previous file intact.
+        try
+        {
+            switch (entry.EntryType)
+            {
+                case TarEntryType.RegularFile or TarEntryType.V7RegularFile or TarEntryType.ContiguousFile:
+                    WriteFile(parent, entry, path);
+                    break;
+                case TarEntryType.SymbolicLink:
+                    Check(FileCalls.CreateSymbolicLink(parent, _temporary, entry.LinkName), "create", path);
+                    SetOwner(parent, _temporary, entry, path);
+                    break;
+                case TarEntryType.HardLink when map(Split(entry.LinkName)) is [.. var folder, var original]:
+                    using (var source = OpenDirectory(root, folder, createMode: null))
+                        Check(FileCalls.CreateHardLink(parent, _temporary, source, original), "link", path);
+                    break;
+                case TarEntryType.BlockDevice or TarEntryType.CharacterDevice or TarEntryType.Fifo:
+                    warn($"skipped {entry.Name}: it is not a regular file\n");
+                    return;
+                default:
+                    throw Refusal(entry.Name, $"is invalid or has the unsupported type {entry.EntryType}");
+            }
+            Check(FileCalls.Rename(parent, _temporary, path[^1]), "replace", path);
+        }
+        finally
+        {
+            FileCalls.Delete(parent, _temporary);
+        }
+    }
+
+    private void WriteFile(SafeFileHandle parent, TarEntry entry, string[] path)
+    {
+        // Sparse files of this format would be extracted with their map as content.
+        if (entry is PaxTarEntry pax
+            && pax.ExtendedAttributes.Keys.Any(key => key.StartsWith("GNU.sparse.", StringComparison.Ordinal)))
+            throw Refusal(entry.Name, "is a sparse file: create the archive without --sparse");
+        using var file = FileCalls.CreateFile(parent, _temporary) ?? throw FileCalls.Failure("create", Show(path));
+        for (long written = 0; written < entry.Length;)
+        {
+            var count = entry.DataStream?.Read(_buffer) ?? 0;
+            if (count == 0)
+                throw Refusal(entry.Name, $"is truncated after {written} of {entry.Length} bytes");
+            RandomAccess.Write(file, _buffer.AsSpan(0, count), written);
+            written += count;
+        }
+        SetOwner(parent, _temporary, entry, path);
+        SetModeAndTime(file, entry);
+    }
+
+    /// <param name="createMode">of the directories that are missing; null: they must exist</param>
+    private SafeFileHandle OpenDirectory(SafeFileHandle root, string[] path, UnixFileMode? createMode)
+    {
+        var directory = new SafeFileHandle(root.DangerousGetHandle(), ownsHandle: false);
+        for (var depth = 1; depth <= path.Length; depth++)
+        {
+            using var parent = directory;
+            directory = OpenChild(parent, path.AsSpan(0, depth), createMode);
+        }
+        return directory;
+    }
+
+    private SafeFileHandle OpenChild(SafeFileHandle parent, ReadOnlySpan<string> path, UnixFileMode? createMode)
+    {
+        if (FileCalls.OpenDirectory(parent, path[^1]) is { } existing)
+            return existing;
+        if (Errno.Last == Errno.ENOENT && createMode is { } mode
+            && !FileCalls.CreateDirectory(parent, path[^1], mode)
+            && Errno.Last != Errno.EEXIST)
+            throw FileCalls.Failure("create", Show(path));
+        return FileCalls.OpenDirectory(parent, path[^1])
+            ?? throw FileCalls.Failure("open (without following symbolic links) the directory", Show(path));
+    }
+
+    private void SetOwner(SafeFileHandle parent, string name, TarEntry entry, string[] path)
+    {
+        if (keepsOwners)
+            Check(FileCalls.ChangeOwner(parent, name, entry.Uid, entry.Gid), "change the owner of", path);
+    }
+
+    private void SetModeAndTime(SafeFileHandle file, TarEntry entry)
+    {
+        var unsafeBits = keepsOwners ? UnixFileMode.None : UnixFileMode.SetUser | UnixFileMode.SetGroup;
+        try
+        {
+            File.SetUnixFileMode(file, entry.Mode & ~unsafeBits & (UnixFileMode)0xfff);
+            File.SetLastWriteTimeUtc(file, entry.ModificationTime.UtcDateTime);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // An existing directory of another user, or a file system without modes.
+            warn($"cannot set the mode and time of {entry.Name}: permission denied\n");
+        }
+    }
+
+    private void Check(bool hasSucceeded, string action, string[] path)
+    {
+        if (!hasSucceeded)
+            throw FileCalls.Failure(action, Show(path));
+    }
+
+    private string Show(ReadOnlySpan<string> path) => Path.Join(_target, string.Join('/', path));
+}

@@ -1,0 +1,151 @@
+using System.Collections;
+using System.Diagnostics.CodeAnalysis;
+
+namespace Orchestrator.Core.Primitives.Collections;
+
+/// <summary>
+/// An immutable map of texts in ordinal order, as a B+ tree: several times faster to read and to change than
+/// <see cref="ImmutableSortedDictionary{TKey, TValue}"/>, and smaller.
+/// </summary>
+[SuppressMessage("Naming", "CA1710", Justification = "a map is what everybody calls it")]
+public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
+{
+    private readonly Page<T>? _root;
+    private readonly int _count;
+    private readonly Func<T, bool>? _filter;
+
+    internal SortedMap(Page<T>? root, int count, Func<T, bool>? filter = null)
+    {
+        _root = root;
+        _count = count;
+        _filter = filter;
+    }
+
+    [SuppressMessage("Design", "CA1000", Justification = "as the immutable collections have it")]
+    public static SortedMap<T> Empty { get; } = new(null, 0);
+
+    /// <summary>Takes linear time on a <see cref="Filtered"/> view.</summary>
+    public int Count => _filter is null ? _count : Values.Count();
+
+    public bool IsEmpty => _filter is null ? _count == 0 : !Values.Any();
+
+    public IEnumerable<string> Keys
+    {
+        get
+        {
+            foreach (var leaf in Leaves())
+                for (var i = 0; i < leaf.Slots.Count; i++)
+                    if (Shows(leaf.Slots.Items[i].Value))
+                        yield return leaf.Slots.Items[i].Key;
+        }
+    }
+
+    public IEnumerable<T> Values
+    {
+        get
+        {
+            foreach (var leaf in Leaves())
+                for (var i = 0; i < leaf.Slots.Count; i++)
+                    if (Shows(leaf.Slots.Items[i].Value))
+                        yield return leaf.Slots.Items[i].Value;
+        }
+    }
+
+    internal Page<T>? Root =>
+        _filter is null ? _root : throw new InvariantException("a filtered view cannot be compared or changed");
+
+    /// <exception cref="KeyNotFoundException">it is not there</exception>
+    public T this[string key] =>
+        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
+
+    public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value)
+    {
+        if (TryFind(_root, new SortKey(key), out value) && Shows(value))
+            return true;
+        value = default;
+        return false;
+    }
+
+    /// <summary>A read-only view without the values that the filter rejects. It copies nothing.</summary>
+    public SortedMap<T> Filtered(Func<T, bool> filter) => new(Root, _count, filter);
+
+    public bool ContainsKey(string key) => TryGetValue(key, out _);
+
+    public T? GetValueOrDefault(string key) => TryGetValue(key, out var value) ? value : default;
+
+    public T GetValueOrDefault(string key, T fallback) => TryGetValue(key, out var value) ? value : fallback;
+
+    public SortedMapBuilder<T> ToBuilder() => new(this);
+
+    /// <summary>Whose keys begin with the prefix, in order; no others are looked at.</summary>
+    public IEnumerable<KeyValuePair<string, T>> StartingWith(string prefix)
+    {
+        var open = new Stack<Page<T>>();
+        if (_root is not null)
+            open.Push(_root);
+        // Only the way down to the first one is searched; all that comes after it is read from its beginning.
+        for (var isFirst = true; open.TryPop(out var page);)
+        {
+            if (page is Branch<T> branch)
+            {
+                for (var i = branch.Count - 1; i >= (isFirst ? branch.SlotFor(new SortKey(prefix)) : 0); i--)
+                    open.Push(branch.Slots.Items[i].Value);
+                continue;
+            }
+            var slots = ((Leaf<T>)page).Slots;
+            for (var i = isFirst ? Math.Max(slots.Find(new SortKey(prefix)), ~slots.Find(new SortKey(prefix))) : 0;
+                i < slots.Count; i++)
+            {
+                if (!slots.Items[i].Key.StartsWith(prefix, StringComparison.Ordinal))
+                    yield break;
+                if (Shows(slots.Items[i].Value))
+                    yield return KeyValuePair.Create(slots.Items[i].Key, slots.Items[i].Value);
+            }
+            isFirst = false;
+        }
+    }
+
+    public IEnumerator<KeyValuePair<string, T>> GetEnumerator()
+    {
+        foreach (var leaf in Leaves())
+            for (var i = 0; i < leaf.Slots.Count; i++)
+                if (Shows(leaf.Slots.Items[i].Value))
+                    yield return KeyValuePair.Create(leaf.Slots.Items[i].Key, leaf.Slots.Items[i].Value);
+    }
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    internal static bool TryFind(Page<T>? page, in SortKey key, [MaybeNullWhen(false)] out T value)
+    {
+        while (page is Branch<T> branch)
+            page = branch.Slots.Items[branch.SlotFor(key)].Value;
+        if (page is Leaf<T> leaf && leaf.Slots.Find(key) is >= 0 and var at)
+        {
+            value = leaf.Slots.Items[at].Value;
+            return true;
+        }
+        value = default;
+        return false;
+    }
+
+    private bool Shows(T value) => _filter is null || _filter(value);
+
+    private IEnumerable<Leaf<T>> Leaves() => _root switch
+    {
+        null => [],
+        Leaf<T> only => [only],
+        var root => LeavesBelow(root),
+    };
+
+    private static IEnumerable<Leaf<T>> LeavesBelow(Page<T> root)
+    {
+        var open = new Stack<Page<T>>();
+        open.Push(root);
+        while (open.TryPop(out var page))
+            if (page is Leaf<T> leaf)
+                yield return leaf;
+            else if (page is Branch<T> branch)
+                for (var i = branch.Count - 1; i >= 0; i--)
+                    open.Push(branch.Slots.Items[i].Value);
+    }
+}

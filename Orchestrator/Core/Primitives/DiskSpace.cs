@@ -1,0 +1,13 @@
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Core.Primitives;
+
+/// <summary>The capacity of a file system, without the reserve that only root may use.</summary>
+/// <param name="TotalInodes">0 for a file system that allocates inodes dynamically</param>
+public readonly record struct DiskSpace(long TotalBytes, long FreeBytes, long TotalInodes, long FreeInodes)
+{
+    /// <returns>null if the path does not exist or its file system reports no size</returns>
+    public static DiskSpace? Of(string path) => LibC.statvfs(path, out var disk) == 0 && disk.Blocks > 0
+        ? new(disk.Blocks * disk.BlockBytes, disk.AvailableBlocks * disk.BlockBytes, disk.Inodes, disk.AvailableInodes)
+        : null;
+}

@@ -1,0 +1,23 @@
+namespace Orchestrator.Core.Primitives.Templates;
+
+/// <summary>The values and functions that a template is evaluated with.</summary>
+/// <typeparam name="T">the representation of a value</typeparam>
+internal interface ITemplateData<T>
+{
+    /// <summary>The value of <c>$</c>, and the initial value of the dot.</summary>
+    T Root { get; }
+
+    T Constant(ConstantNode constant);
+
+    T Field(T target, FieldNode field);
+
+    /// <param name="evaluate">evaluates an argument on demand, so that a function can short-circuit</param>
+    T Call(CallNode call, Func<TemplateNode, T> evaluate);
+
+    /// <summary>The keys and values that <c>range</c> iterates over.</summary>
+    IEnumerable<(T Key, T Value)> Entries(T value);
+
+    bool IsTrue(T value);
+
+    string ToText(T value);
+}

@@ -1,0 +1,226 @@
+using System.Text;
+
+namespace Orchestrator.Core.Primitives.Templates;
+
+public enum TemplateTokenKind
+{
+    Name,
+    Field,
+    Variable,
+    Text,
+    Number,
+    Punctuation,
+}
+
+/// <summary>A word of an action.</summary>
+/// <param name="Text">without the dot of a field, the dollar of a variable and the quotes of a text</param>
+/// <param name="Position">in the whole template, from 0</param>
+/// <param name="Spaced">white space stands before it</param>
+public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text, int Position, bool Spaced)
+{
+    /// <summary>With its dot or dollar.</summary>
+    public string Written => Kind switch
+    {
+        TemplateTokenKind.Field => "." + Text,
+        TemplateTokenKind.Variable => "$" + Text,
+        _ => Text,
+    };
+}
+
+/// <param name="Position">where it begins, from 0</param>
+public abstract record TemplatePiece(int Position);
+
+/// <summary>It stands for itself.</summary>
+public sealed record TemplatePlain(string Text, int Position) : TemplatePiece(Position);
+
+/// <summary>What is written between <c>{{</c> and <c>}}</c>.</summary>
+/// <param name="End">where its closing braces stand</param>
+public sealed record TemplateAction(ImmutableArray<TemplateToken> Tokens, int Position, int End)
+    : TemplatePiece(Position);
+
+/// <summary>
+/// How Go's text/template is written: cuts a template into plain text and actions, and an action into words; comments
+/// go, and so does white space beside a trim marker. <see cref="TemplateParser"/> interprets the words.
+/// </summary>
+public sealed class TemplateLexer
+{
+    private const string Open = "{{";
+    private const string Close = "}}";
+    private const string TrimmingClose = "-}}";
+
+    private readonly string _text;
+    private readonly bool _isPortable;
+    private int _at;
+
+    private TemplateLexer(string text, bool isPortable) => (_text, _isPortable) = (text, isPortable);
+
+    /// <param name="isPortable">accept only what released nodes accept. Otherwise a quoted string may contain line
+    /// breaks and unknown escapes, and a comment ends with its action</param>
+    /// <exception cref="TemplateException">the template cannot be understood</exception>
+    public static ImmutableArray<TemplatePiece> Split(string text, bool isPortable) =>
+        new TemplateLexer(text, isPortable).Split();
+
+    private ImmutableArray<TemplatePiece> Split()
+    {
+        var pieces = ImmutableArray.CreateBuilder<TemplatePiece>();
+        var trimsAfter = false;
+        while (true)
+        {
+            var open = _text.IndexOf(Open, _at, StringComparison.Ordinal);
+            var marker = open + Open.Length;
+            var trimsBefore = open >= 0
+                && marker + 1 < _text.Length && _text[marker] == '-' && char.IsWhiteSpace(_text[marker + 1]);
+            var plain = _text[_at..(open < 0 ? _text.Length : open)];
+            plain = trimsAfter ? plain.TrimStart() : plain;
+            plain = trimsBefore ? plain.TrimEnd() : plain;
+            if (plain.Length > 0)
+                pieces.Add(new TemplatePlain(plain, _at));
+            if (open < 0)
+                return pieces.ToImmutable();
+            _at = trimsBefore ? marker + 1 : marker;
+            if (IsComment())
+                trimsAfter = SkipComment(open);
+            else
+                pieces.Add(ReadAction(open, out trimsAfter));
+        }
+    }
+
+    private bool IsComment() => _text.AsSpan(_at).TrimStart().StartsWith("/*", StringComparison.Ordinal);
+
+    /// <returns>whether white space behind it goes</returns>
+    private bool SkipComment(int open)
+    {
+        var end = _text.IndexOf("/*", _at, StringComparison.Ordinal) + 2;
+        if (_isPortable)
+        {
+            end = _text.IndexOf("*/", end, StringComparison.Ordinal) + 2;
+            if (end < 2)
+                throw new TemplateException("the comment is not closed: */ is missing", open);
+        }
+        var close = _text.IndexOf(Close, end, StringComparison.Ordinal);
+        if (close < 0)
+            throw new TemplateException("the action is not closed: }} is missing", open);
+        var rest = _text[end..close];
+        if (_isPortable && rest is not ("" or " -"))
+            throw new TemplateException("a comment must fill its action: }} must follow */", end);
+        _at = close + Close.Length;
+        return rest.EndsWith(" -", StringComparison.Ordinal);
+    }
+
+    private TemplateAction ReadAction(int open, out bool trimsAfter)
+    {
+        var tokens = ImmutableArray.CreateBuilder<TemplateToken>();
+        while (true)
+        {
+            var before = _at;
+            SkipSpace();
+            var (start, isSpaced) = (_at, _at > before);
+            trimsAfter = isSpaced && Accept(TrimmingClose);
+            if (trimsAfter || Accept(Close))
+                return new TemplateAction(tokens.ToImmutable(), open, start);
+            if (_at == _text.Length)
+                throw new TemplateException("the action is not closed: }} is missing", open);
+            var (kind, text) = ReadWord();
+            tokens.Add(new TemplateToken(kind, text, start, isSpaced));
+        }
+    }
+
+    private (TemplateTokenKind Kind, string Text) ReadWord()
+    {
+        switch (_text[_at])
+        {
+            case '"':
+                return (TemplateTokenKind.Text, ReadQuoted());
+            case '`':
+                return (TemplateTokenKind.Text, ReadRaw());
+            case '.':
+                _at++;
+                return (TemplateTokenKind.Field, TakeWhile(IsNamePart));
+            case '$':
+                _at++;
+                return (TemplateTokenKind.Variable, TakeWhile(IsNamePart));
+            case ':' when Accept(":="):
+                return (TemplateTokenKind.Punctuation, ":=");
+            case '|' or '(' or ')' or ',' or '=':
+                return (TemplateTokenKind.Punctuation, _text[_at++].ToString());
+            case '-' or (>= '0' and <= '9'):
+                var sign = _text[_at++];
+                return (TemplateTokenKind.Number, sign + TakeWhile(c => char.IsDigit(c) || c == '.'));
+            case var c when IsNamePart(c):
+                return (TemplateTokenKind.Name, TakeWhile(IsNamePart));
+            case var other:
+                throw new TemplateException($"\"{other}\" is not expected here", _at);
+        }
+    }
+
+    private void SkipSpace() => TakeWhile(char.IsWhiteSpace);
+
+    private string TakeWhile(Func<char, bool> belongs)
+    {
+        var start = _at;
+        while (_at < _text.Length && belongs(_text[_at]))
+            _at++;
+        return _text[start.._at];
+    }
+
+    private static bool IsNamePart(char c) => c == '_' || char.IsLetterOrDigit(c);
+
+    private bool Accept(string wanted)
+    {
+        if (string.CompareOrdinal(_text, _at, wanted, 0, wanted.Length) != 0)
+            return false;
+        _at += wanted.Length;
+        return true;
+    }
+
+    private string ReadRaw()
+    {
+        var end = _text.IndexOf('`', _at + 1);
+        if (end < 0)
+            throw new TemplateException("the quoted string is not closed: ` is missing", _at);
+        var value = _text[(_at + 1)..end];
+        _at = end + 1;
+        return value;
+    }
+
+    private string ReadQuoted()
+    {
+        var begin = _at++;
+        var value = new StringBuilder();
+        while (_at < _text.Length && _text[_at] != '"' && !(_isPortable && _text[_at] == '\n'))
+            value.Append(_text[_at] == '\\' ? ReadEscape() : _text[_at++]);
+        if (_at == _text.Length || _text[_at] != '"')
+            throw new TemplateException("the quoted string is not closed: \" is missing", begin);
+        _at++;
+        return value.ToString();
+    }
+
+    private char ReadEscape()
+    {
+        var escaped = _at + 1 < _text.Length ? _text[_at + 1] : '\0';
+        var value = escaped switch
+        {
+            'n' => '\n',
+            't' => '\t',
+            'r' => '\r',
+            '"' or '\\' => escaped,
+            not '\0' when !_isPortable => escaped,
+            _ => throw new TemplateException(
+                $"\\{escaped} is not a valid escape: use \\n, \\t, \\r, \\\" or \\\\", _at),
+        };
+        _at += 2;
+        return value;
+    }
+}
+
+/// <summary>A template cannot be understood or filled in. The message is for the user.</summary>
+/// <param name="position">index of the character it is about, from 0</param>
+public sealed class TemplateException(string problem, int position)
+    : Exception($"{problem} (at character {position + 1})")
+{
+    /// <summary>From 0.</summary>
+    public int Position { get; } = position;
+
+    /// <summary>The message without its position.</summary>
+    public string Problem { get; } = problem;
+}

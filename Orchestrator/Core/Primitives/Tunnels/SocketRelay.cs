@@ -1,0 +1,61 @@
+using System.Net.Sockets;
+
+namespace Orchestrator.Core.Primitives.Tunnels;
+
+/// <summary>Joins a TCP connection to a channel, with half-close in both directions.</summary>
+internal static class SocketRelay
+{
+    /// <summary>Completes when both directions have ended. After a failure, closing the socket resets it.</summary>
+    /// <exception cref="IOException">either side was reset</exception>
+    public static async Task RunAsync(Socket socket, TaskChannel channel, CancellationToken ct)
+    {
+        socket.NoDelay = true;
+        // Until the peer's end arrives, a normal close would make truncated data look complete.
+        socket.LingerState = new LingerOption(enable: true, seconds: 0);
+        await using var connection = new NetworkStream(socket, ownsSocket: false);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var sending = channel.SendAllAsync(connection, life.Token);
+        var receiving = ReceiveAsync(connection, channel, sending, life.Token);
+        try
+        {
+            if (await Task.WhenAny(sending, receiving) == sending && sending.IsFaulted)
+                await sending;
+            await receiving;
+            await sending.WaitAsync(channel.Ended);
+        }
+        catch (OperationCanceledException) when (receiving.IsCompletedSuccessfully && !ct.IsCancellationRequested)
+        {
+            // The peer has delivered all of its data, and accepts no more.
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await Task.WhenAll(sending, receiving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static async Task ReceiveAsync(
+        NetworkStream connection, TaskChannel channel, Task sending, CancellationToken ct)
+    {
+        while (await channel.ReceiveAsync(ct) is { Kind: TaskFrameKind.Data } frame)
+        {
+            try
+            {
+                await connection.WriteAsync(frame.Payload, ct);
+            }
+            catch (IOException) when (!sending.IsCompleted)
+            {
+                // A server may respond and close without reading. Its response must still be delivered.
+            }
+        }
+        try
+        {
+            connection.Socket.LingerState = new LingerOption(enable: false, seconds: 0);
+            connection.Socket.Shutdown(SocketShutdown.Send);
+        }
+        catch (SocketException)
+        {
+            // The connection was reset, which the other direction reports.
+        }
+    }
+}

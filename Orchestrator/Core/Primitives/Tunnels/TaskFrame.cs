@@ -1,0 +1,101 @@
+using System.Buffers.Binary;
+using System.Text;
+
+namespace Orchestrator.Core.Primitives.Tunnels;
+
+/// <summary>The first byte of a frame. The kinds up to <see cref="Error"/> are ordered and use credit.</summary>
+internal enum TaskFrameKind : byte
+{
+    /// <summary>Standard input, standard output, part of an archive or of a TCP stream.</summary>
+    Data = 0,
+
+    /// <summary>Standard error, or a warning of a copy.</summary>
+    Stderr = 1,
+
+    /// <summary>Half-close: the sender has no more <see cref="Data"/>.</summary>
+    End = 2,
+
+    /// <summary>The node's first frame on success. For an upload, it names the archive's root entry.</summary>
+    Ready = 3,
+
+    /// <summary>The node's last frame on success: the exit code as a number.</summary>
+    Exit = 4,
+
+    /// <summary>The last frame on failure: one byte of <see cref="TaskFailure"/>, then a message.</summary>
+    Error = 5,
+
+    /// <summary>A number: the credit of the frames that the sender has consumed.</summary>
+    Credit = 6,
+
+    /// <summary>A number: columns in the high 16 bits, rows in the low 16 bits.</summary>
+    Resize = 7,
+
+    /// <summary>A number: a Linux signal.</summary>
+    Signal = 8,
+}
+
+internal enum TaskFailure : byte
+{
+    Failed = 0,
+    NotFound = 1,
+    Unavailable = 2,
+}
+
+/// <summary>On the wire: the kind, the payload's length in four bytes, the payload. Numbers are big-endian.</summary>
+internal readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte> Payload)
+{
+    public const int HeaderBytes = 5;
+
+    /// <summary>A whole frame fits into one chunk of a node stream.</summary>
+    public const int MaxPayloadBytes = (64 * 1024) - HeaderBytes;
+
+    private const int MaxMessageChars = 8000;
+
+    /// <summary>The constant part bounds the number of tiny frames that a receiver has to queue.</summary>
+    public int Cost => Payload.Length + 64;
+
+    /// <exception cref="InvalidDataException">the payload is not a number</exception>
+    public int Number => Payload.Length == sizeof(int)
+        ? BinaryPrimitives.ReadInt32BigEndian(Payload.Span)
+        : throw new InvalidDataException($"a frame of the kind {Kind} must hold 4 bytes, not {Payload.Length}");
+
+    public (ushort Columns, ushort Rows) Size => ((ushort)(Number >>> 16), (ushort)Number);
+
+    public string Text => Encoding.UTF8.GetString(Payload.Span);
+
+    public static TaskFrame Of(TaskFrameKind kind, string text = "") => new(kind, Encoding.UTF8.GetBytes(text));
+
+    public static TaskFrame Of(TaskFrameKind kind, int number)
+    {
+        var payload = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(payload, number);
+        return new(kind, payload);
+    }
+
+    public static TaskFrame Resize(ushort columns, ushort rows) => Of(TaskFrameKind.Resize, (columns << 16) | rows);
+
+    public static TaskFrame Error(TaskFailure failure, string message) =>
+        Of(TaskFrameKind.Error, (char)failure + message[..Math.Min(message.Length, MaxMessageChars)]);
+
+    /// <returns>the number of bytes written</returns>
+    public int CopyTo(Span<byte> target)
+    {
+        target[0] = (byte)Kind;
+        BinaryPrimitives.WriteInt32BigEndian(target[1..], Payload.Length);
+        Payload.Span.CopyTo(target[HeaderBytes..]);
+        return HeaderBytes + Payload.Length;
+    }
+
+    public byte[] ToBytes()
+    {
+        var bytes = new byte[HeaderBytes + Payload.Length];
+        CopyTo(bytes);
+        return bytes;
+    }
+}
+
+/// <summary>A failure that travels as a frame of the kind <see cref="TaskFrameKind.Error"/>.</summary>
+internal sealed class TaskAccessException(TaskFailure failure, string message) : IOException(message)
+{
+    public TaskFailure Failure => failure;
+}

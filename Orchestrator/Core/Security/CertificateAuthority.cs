@@ -1,0 +1,147 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Orchestrator.Core.Model;
+using Orchestrator.Core.Primitives;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Core.Security;
+
+/// <summary>The cluster's own root: signs the certificate of every node. Its key is a secret of the managers.</summary>
+public sealed class CertificateAuthority : IDisposable
+{
+    /// <summary>Certificates are valid from this long before they are made, for clocks that are behind.</summary>
+    public static readonly TimeSpan Backdating = TimeSpan.FromHours(1);
+
+    public static readonly TimeSpan MinLifetime = TimeSpan.FromHours(1);
+
+    private const int LifetimeInYears = 20;
+
+    private readonly ECDsa _key;
+
+    private CertificateAuthority(X509Certificate2 certificate, ECDsa key)
+    {
+        Certificate = certificate;
+        _key = key;
+    }
+
+    /// <summary>The root certificate, without its key.</summary>
+    public X509Certificate2 Certificate { get; }
+
+    public string CertificatePem => Certificate.ExportCertificatePem();
+
+    /// <summary>PKCS 8. A secret.</summary>
+    public string KeyPem => _key.ExportPkcs8PrivateKeyPem();
+
+    public static CertificateAuthority Create(DateTimeOffset now)
+    {
+        var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = CertificateSigning.RootRequest(
+            $"CN={CertificateNames.CaName}", key, X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign);
+        return new(request.Sign(request.SubjectName, key, now - Backdating, now.AddYears(LifetimeInYears)), key);
+    }
+
+    /// <param name="certificatePem"><see cref="Cluster.CaCertificate"/></param>
+    /// <param name="keyPem"><see cref="Cluster.CaKey"/></param>
+    /// <exception cref="InvalidDataException">not a root certificate and its key</exception>
+    public static CertificateAuthority FromPem(string certificatePem, string keyPem)
+    {
+        var certificate = ReadCertificate(certificatePem);
+        try
+        {
+            var key = PemText.ReadKey(keyPem, "the CA's key");
+            if (!PemText.Belong(certificate, key))
+                throw new InvalidDataException("the CA's key does not belong to the CA's certificate");
+            return new CertificateAuthority(certificate, key);
+        }
+        catch (InvalidDataException)
+        {
+            certificate.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The CA that issues certificates now: the new one in the second phase of a rotation.</summary>
+    /// <exception cref="InvalidDataException">the stored certificate or key is malformed</exception>
+    public static CertificateAuthority IssuerOf(Cluster cluster) => cluster.Rotation is { IsIssuing: true } next
+        ? FromPem(next.CaCertificate, next.CaKey)
+        : FromPem(cluster.CaCertificate, cluster.CaKey);
+
+    /// <summary>Reads a root certificate from PEM.</summary>
+    /// <exception cref="InvalidDataException">it is not exactly one self-signed CA certificate</exception>
+    public static X509Certificate2 ReadCertificate(string pem)
+    {
+        var certificate = PemText.ReadCertificate(pem, "the CA certificate");
+        var constraints = certificate.Extensions.OfType<X509BasicConstraintsExtension>().SingleOrDefault();
+        if (constraints is { CertificateAuthority: true }
+            && certificate.SubjectName.RawData.AsSpan().SequenceEqual(certificate.IssuerName.RawData))
+            return certificate;
+        certificate.Dispose();
+        throw new InvalidDataException("the CA certificate is not a self-signed certificate of a CA");
+    }
+
+    /// <summary>Makes the certificate of a node: only the public key is taken from its request.</summary>
+    /// <param name="lifetime">from <paramref name="now"/> on; never beyond the CA's own end</param>
+    /// <returns>PEM</returns>
+    /// <exception cref="InvalidDataException">the request is malformed or its key is of another kind</exception>
+    /// <exception cref="PeerException">this host's clock is outside of the CA's validity</exception>
+    public string Issue(PeerIdentity node, string requestPem, DateTimeOffset now, TimeSpan lifetime) =>
+        Issue(node, PemText.ReadRequestKey(requestPem), now, lifetime);
+
+    internal string Issue(PeerIdentity node, PublicKey key, DateTimeOffset now, TimeSpan lifetime)
+    {
+        Invariant.Require(lifetime >= MinLifetime, "a certificate lives an hour at least");
+        var request = new CertificateRequest(CertificateNames.SubjectOf(node), key, HashAlgorithmName.SHA256);
+        request.AddLeafExtensions(
+            Certificate, [CertificateCheck.ServerAuthentication, CertificateCheck.ClientAuthentication]);
+        request.CertificateExtensions.Add(NamesOf(node));
+        var validity = Validity.Of(Certificate);
+        var (from, to) = (now - Backdating, now + lifetime);
+        if (!validity.Contains(now))
+        {
+            throw new PeerException(
+                PeerProblem.Clock,
+                $"the cluster's CA is valid from {validity}, but the time on this manager is {Validity.Text(now)}: the "
+                + "manager's clock is wrong");
+        }
+        using var certificate = request.Sign(
+            Certificate.SubjectName, _key, from < validity.NotBefore ? validity.NotBefore : from,
+            to > validity.NotAfter ? validity.NotAfter : to);
+        return certificate.ExportCertificatePem();
+    }
+
+    /// <summary>Signs the certificate of the CA that replaces this one.</summary>
+    internal CaSuccession Endorse(string successorPem) => new()
+    {
+        CaCertificate = successorPem,
+        Signature = Convert.ToBase64String(_key.SignData(SuccessionText(successorPem), HashAlgorithmName.SHA256)),
+    };
+
+    internal static bool HasEndorsed(string caPem, CaSuccession succession)
+    {
+        using var ca = ReadCertificate(caPem);
+        using var key = ca.GetECDsaPublicKey();
+        return key is not null && Base64.IsValid(succession.Signature) && key.VerifyData(
+            SuccessionText(succession.CaCertificate), Convert.FromBase64String(succession.Signature),
+            HashAlgorithmName.SHA256);
+    }
+
+    public void Dispose()
+    {
+        Certificate.Dispose();
+        _key.Dispose();
+    }
+
+    private static X509Extension NamesOf(PeerIdentity node)
+    {
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddDnsName(CertificateNames.UnitOf(node.Role));
+        names.AddDnsName(node.NodeId.Value);
+        if (node.Role == NodeRole.Manager)
+            names.AddDnsName(CertificateNames.CaName);
+        return names.Build();
+    }
+
+    private static byte[] SuccessionText(string pem) => Encoding.UTF8.GetBytes($"swarmnet CA succession\n{pem}");
+}

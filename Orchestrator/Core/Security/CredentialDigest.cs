@@ -1,0 +1,15 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace Orchestrator.Core.Security;
+
+/// <summary>What the cluster stores of a user's credential.</summary>
+internal static class CredentialDigest
+{
+    /// <remarks>A certificate is public, so its bytes must never pass as a token: tokens have a text prefix.</remarks>
+    public static string Of(X509Certificate2 certificate) =>
+        Convert.ToHexStringLower(SHA256.HashData(certificate.RawDataMemory.Span));
+
+    public static string Of(string token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
+}

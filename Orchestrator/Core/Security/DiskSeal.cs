@@ -1,0 +1,210 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.Core.Security;
+
+/// <summary>
+/// Autolock on one host. A disk key encrypts the files that hold keys and credentials, and the key file holds the disk
+/// key, encrypted with the unlock key. Without autolock there is no key file, and bytes pass through unchanged.
+/// </summary>
+/// <remarks>
+/// Replacing the key file is the one atomic step of enabling, disabling and rotating. The other files are readable in
+/// both forms and are converted afterwards, or at the next start. The key file is: state, disk key, SHA-256 of both.
+/// </remarks>
+/// <param name="files">paths of the protected files, which need not exist</param>
+public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
+{
+    private readonly Lock _gate = new();
+    private volatile byte[]? _diskKey;
+    private volatile string _unlockKey = "";
+    private volatile State _state = State.Off;
+    private bool _isConverted = true;
+
+    private enum State : byte
+    {
+        Off = 0,
+
+        /// <summary>On, but the Raft log still uses a key that was once stored unencrypted.</summary>
+        Enabling = 1,
+        On = 2,
+
+        /// <summary>The key file holds the disk key unencrypted, until no file needs it.</summary>
+        Disabling = 3,
+    }
+
+    /// <summary>For code that runs without a data directory of a daemon.</summary>
+    public static DiskSeal None => new("", []);
+
+    public bool IsLocked => _state != State.Off && _diskKey is null;
+
+    /// <summary>Whether the Raft log's key must be replaced, because the disk may hold an unencrypted copy.</summary>
+    public bool NeedsNewLogKey => _state == State.Enabling;
+
+    /// <summary>Whether <see cref="Follow"/> has nothing to do for that key.</summary>
+    public bool IsAt(string unlockKey)
+    {
+        lock (_gate)
+            return _unlockKey == unlockKey && _isConverted;
+    }
+
+    /// <summary>Reads the key file at the daemon's start, and completes an interrupted disabling.</summary>
+    /// <exception cref="InvalidDataException">the key file is damaged</exception>
+    public void Load()
+    {
+        lock (_gate)
+        {
+            if (_state != State.Off || !File.Exists(keyFile))
+                return;
+            (_state, var key) = ReadKeyFile();
+            if (_state != State.Disabling)
+                return;
+            (_diskKey, _isConverted) = (key, false);
+            Convert();
+        }
+    }
+
+    /// <summary>Also encrypts the files that an interrupted enabling left readable.</summary>
+    /// <returns>false if the key is wrong</returns>
+    /// <exception cref="InvalidDataException">the key file is damaged</exception>
+    public bool TryUnlock(byte[] unlockKey)
+    {
+        lock (_gate)
+        {
+            if (SealedBytes.Open(unlockKey, ReadKeyFile().Key) is not { } diskKey)
+                return false;
+            (_diskKey, _unlockKey, _isConverted) = (diskKey, UnlockKeys.Format(unlockKey), false);
+            try
+            {
+                Convert();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // IsAt stays false, so the next Follow repeats the conversion and reports the error.
+            }
+            return true;
+        }
+    }
+
+    /// <summary>Enables, rotates or disables. Repeat the call after an <see cref="IOException"/>.</summary>
+    /// <param name="unlockKey">returns the key, or empty to disable; called under the lock, so that of two concurrent
+    /// callers the later one applies the newer key</param>
+    public void Follow(Func<string> unlockKey)
+    {
+        lock (_gate)
+        {
+            Invariant.Require(!IsLocked, "a locked host changes no key");
+            var wanted = unlockKey();
+            if (wanted != _unlockKey)
+            {
+                if (_state == State.Disabling)
+                    Convert();
+                var diskKey = _diskKey ?? RandomNumberGenerator.GetBytes(AtRestCipher.KeySize);
+                Save(wanted.Length == 0 ? State.Disabling : _state == State.Off ? State.Enabling : _state,
+                    diskKey, wanted);
+                _isConverted = false;
+            }
+            Convert();
+        }
+    }
+
+    /// <summary>Records that the Raft log's key was replaced since autolock was enabled.</summary>
+    public void LogKeyReplaced()
+    {
+        lock (_gate)
+            if (_state == State.Enabling)
+                Save(State.On, _diskKey!, _unlockKey);
+    }
+
+    /// <summary>Turns autolock off, for a host that is no manager. A locked host loses the encrypted files.</summary>
+    public void Remove()
+    {
+        lock (_gate)
+        {
+            if (!IsLocked)
+            {
+                Follow(static () => "");
+                return;
+            }
+            foreach (var path in files)
+                DurableFile.Remove(path);
+            DurableFile.Remove(keyFile);
+            _state = State.Off;
+        }
+    }
+
+    /// <summary>Passes the form to store to <paramref name="store"/>; no conversion runs until that returns.</summary>
+    public void Write(byte[] plain, Action<byte[]> store)
+    {
+        lock (_gate)
+        {
+            Invariant.Require(!IsLocked, "a locked host writes no secrets");
+            store(_unlockKey.Length > 0 ? SealedBytes.Seal(_diskKey!, plain) : plain);
+        }
+    }
+
+    public void WriteFile(string path, byte[] plain) => Write(plain, stored => DurableFile.Replace(path, stored));
+
+    /// <param name="read">reads the file; called under the lock, because disabling discards the disk key</param>
+    /// <exception cref="InvalidDataException">the file cannot be decrypted</exception>
+    public byte[] Read(string path, Func<string, byte[]> read)
+    {
+        lock (_gate)
+        {
+            var stored = read(path);
+            return Decrypt(stored) ?? throw new InvalidDataException(
+                $"{path} is encrypted by autolock, and is damaged or does not belong to the key file {keyFile}");
+        }
+    }
+
+    /// <inheritdoc cref="Read"/>
+    public byte[] ReadFile(string path) => Read(path, File.ReadAllBytes);
+
+    /// <inheritdoc cref="Read"/>
+    public string ReadText(string path) => Encoding.UTF8.GetString(ReadFile(path));
+
+    private byte[]? Decrypt(byte[] stored) => !SealedBytes.IsSealed(stored) ? stored
+        : _diskKey is { } key ? SealedBytes.Open(key, stored)
+        : null;
+
+    private void Convert()
+    {
+        if (_isConverted)
+            return;
+        var seals = _state != State.Disabling;
+        foreach (var path in files)
+        {
+            DurableFile.Remove(path + ".tmp");
+            // A damaged file is left for its reader to report.
+            if (File.Exists(path) && File.ReadAllBytes(path) is var stored && SealedBytes.IsSealed(stored) != seals
+                && Decrypt(stored) is { } plain)
+                WriteFile(path, plain);
+        }
+        if (!seals)
+        {
+            DurableFile.Remove(keyFile);
+            (_state, _diskKey) = (State.Off, null);
+        }
+        _isConverted = true;
+    }
+
+    private void Save(State state, byte[] diskKey, string unlockKey)
+    {
+        var key = state == State.Disabling ? diskKey : SealedBytes.Seal(UnlockKeys.Parse(unlockKey)!, diskKey);
+        byte[] content = [(byte)state, .. key];
+        DurableFile.Replace(keyFile, [.. content, .. SHA256.HashData(content)]);
+        (_diskKey, _unlockKey, _state) = (diskKey, unlockKey, state);
+    }
+
+    private (State State, byte[] Key) ReadKeyFile()
+    {
+        const int sum = SHA256.HashSizeInBytes;
+        var bytes = File.ReadAllBytes(keyFile);
+        return bytes.Length > sum + 1 && (State)bytes[0] is State.Enabling or State.On or State.Disabling
+            && bytes.AsSpan(^sum).SequenceEqual(SHA256.HashData(bytes.AsSpan(..^sum)))
+                ? ((State)bytes[0], bytes[1..^sum])
+                : throw new InvalidDataException($"the autolock key file {keyFile} is damaged, and this manager's data "
+                    + "cannot be read without it. Move the data directory away, then join the cluster again or "
+                    + "restore a backup");
+    }
+}

@@ -1,0 +1,20 @@
+namespace Orchestrator.Core.Security;
+
+/// <summary>The node's identity as of now: a renewal replaces it, and new connections use it at once.</summary>
+public sealed class LiveIdentity(NodeIdentity first)
+{
+    private NodeIdentity _current = first;
+    private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Completes at the next replacement. Read it before <see cref="Current"/>, to miss none.</summary>
+    public Task Replaced => Volatile.Read(ref _replaced).Task;
+
+    public NodeIdentity Current => Volatile.Read(ref _current);
+
+    /// <remarks>The one before is left to the collector: handshakes may still be using it.</remarks>
+    public void Replace(NodeIdentity next)
+    {
+        Volatile.Write(ref _current, next);
+        Interlocked.Exchange(ref _replaced, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    }
+}

@@ -1,0 +1,113 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Security;
+
+/// <summary>What makes a host a node: its certificate with the key, and the CAs it trusts. Immutable.</summary>
+public sealed class NodeIdentity : IDisposable
+{
+    private NodeIdentity(PeerIdentity peer, X509Certificate2 certificate, ImmutableArray<X509Certificate2> roots)
+    {
+        Peer = peer;
+        Certificate = certificate;
+        Roots = roots;
+        Validity = Validity.Of(certificate);
+        // Offline: nothing is ever fetched to complete a chain.
+        TlsContext = SslStreamCertificateContext.Create(certificate, null, offline: true);
+    }
+
+    public PeerIdentity Peer { get; }
+
+    public NodeId NodeId => Peer.NodeId;
+
+    public NodeRole Role => Peer.Role;
+
+    public ClusterId ClusterId => Peer.ClusterId;
+
+    public Validity Validity { get; }
+
+    /// <summary>The node's certificate, with its private key.</summary>
+    public X509Certificate2 Certificate { get; }
+
+    /// <summary>The issuer of <see cref="Certificate"/>.</summary>
+    public X509Certificate2 CaCertificate => Roots[0];
+
+    /// <summary>The trusted CAs, the issuer first. There are two during a CA rotation.</summary>
+    public ImmutableArray<X509Certificate2> Roots { get; }
+
+    public string CertificatePem => Certificate.ExportCertificatePem();
+
+    public string CaPem => CaCertificate.ExportCertificatePem();
+
+    /// <summary>PEM of each of <see cref="Roots"/>.</summary>
+    public ImmutableArray<string> RootPems => [.. Roots.Select(root => root.ExportCertificatePem())];
+
+    public NodeTls Tls => field ??= new NodeTls
+    {
+        Certificate = PemText.Fingerprint(CertificatePem),
+        Issuer = PemText.Fingerprint(CaPem),
+        Roots = [.. RootPems.Select(PemText.Fingerprint)],
+    };
+
+    internal SslStreamCertificateContext TlsContext { get; }
+
+    /// <summary>PKCS 8. A secret.</summary>
+    internal string KeyPem
+    {
+        get
+        {
+            using var key = Certificate.GetECDsaPrivateKey()!;
+            return key.ExportPkcs8PrivateKeyPem();
+        }
+    }
+
+    /// <summary>Puts an identity together from its parts, which must fit each other. The time is not checked.</summary>
+    /// <param name="caPem">one or more concatenated CA certificates, one of which is the issuer</param>
+    /// <exception cref="InvalidDataException">a part is malformed, or does not fit the others</exception>
+    public static NodeIdentity FromPem(string certificatePem, string keyPem, string caPem)
+    {
+        using var key = PemText.ReadKey(keyPem, "the node's key");
+        return Of(certificatePem, key, caPem);
+    }
+
+    /// <summary>An identity with the same key.</summary>
+    /// <exception cref="InvalidDataException">a part is malformed, or does not fit the others</exception>
+    public NodeIdentity With(string certificatePem, IEnumerable<string> roots) =>
+        FromPem(certificatePem, KeyPem, string.Join('\n', roots.Distinct(StringComparer.Ordinal)));
+
+    /// <summary>Whether a trusted CA has issued that node certificate.</summary>
+    public bool Trusts(X509Certificate2 peer) => CertificateCheck.OfNode(
+        peer, CertificateCheck.IssuerAmong(peer, Roots), ClusterId, CertificateCheck.ClientAuthentication) is null;
+
+    internal static NodeIdentity Of(string certificatePem, ECDsa key, string caPem)
+    {
+        using var shown = PemText.ReadCertificate(certificatePem, "the node's certificate");
+        var roots = new List<X509Certificate2>();
+        try
+        {
+            roots.AddRange(PemText.Blocks(caPem).Select(CertificateAuthority.ReadCertificate));
+            var ca = CertificateCheck.IssuerAmong(shown, [.. roots]);
+            if (CertificateCheck.OfNode(shown, ca, null, CertificateCheck.ClientAuthentication) is { } problem)
+                throw new InvalidDataException($"the node's certificate is not valid: {problem.Message}", problem);
+            if (!PemText.Belong(shown, key))
+                throw new InvalidDataException("the node's key does not belong to the node's certificate");
+            return new NodeIdentity(
+                PeerIdentity.Of(shown)!, shown.CopyWithPrivateKey(key),
+                [ca, .. roots.Where(root => !ReferenceEquals(root, ca))]);
+        }
+        catch (InvalidDataException)
+        {
+            roots.ForEach(root => root.Dispose());
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        Certificate.Dispose();
+        foreach (var root in Roots)
+            root.Dispose();
+    }
+}

@@ -1,0 +1,37 @@
+using System.Security.Cryptography;
+
+namespace Orchestrator.Core.Security;
+
+/// <summary>The encrypted form of a small file: a marker, a salt, the ciphertext and its tag.</summary>
+internal static class SealedBytes
+{
+    private static ReadOnlySpan<byte> Marker => "swarmnet autolock 1\n"u8;
+
+    private static int HeaderSize => Marker.Length + AtRestCipher.SaltSize;
+
+    /// <summary>Constant, because the salt gives each message its own key.</summary>
+    private static byte[] Nonce => new byte[AtRestCipher.NonceSize];
+
+    public static bool IsSealed(ReadOnlySpan<byte> stored) => stored.StartsWith(Marker);
+
+    public static byte[] Seal(ReadOnlySpan<byte> key, ReadOnlySpan<byte> plain)
+    {
+        var stored = new byte[HeaderSize + plain.Length + AtRestCipher.TagSize];
+        Marker.CopyTo(stored);
+        var salt = stored.AsSpan(Marker.Length, AtRestCipher.SaltSize);
+        RandomNumberGenerator.Fill(salt);
+        using var cipher = new AtRestCipher(key, salt, Marker);
+        cipher.Seal(Nonce, plain, stored.AsSpan(HeaderSize), default);
+        return stored;
+    }
+
+    /// <summary>Null if the key is another one, or the bytes are damaged.</summary>
+    public static byte[]? Open(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)
+    {
+        if (!IsSealed(stored) || stored.Length < HeaderSize + AtRestCipher.TagSize)
+            return null;
+        var plain = new byte[stored.Length - HeaderSize - AtRestCipher.TagSize];
+        using var cipher = new AtRestCipher(key, stored[Marker.Length..HeaderSize], Marker);
+        return cipher.TryOpen(Nonce, stored[HeaderSize..], plain, default) ? plain : null;
+    }
+}

@@ -1,0 +1,260 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Text;
+using MessagePack;
+using MessagePack.Formatters;
+
+namespace Orchestrator.Core.Serialization;
+
+/// <summary>The package's own formatter of a number, a truth or a duration, for use inside of others.</summary>
+internal readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : struct
+{
+    private static readonly IMessagePackFormatter<T> Package = (IMessagePackFormatter<T>)Find();
+
+    public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
+        Package.Serialize(ref writer, value, options);
+
+    public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+        Package.Deserialize(ref reader, options);
+
+    private static object Find() => default(T) switch
+    {
+        bool => BooleanFormatter.Instance,
+        sbyte => SByteFormatter.Instance,
+        short => Int16Formatter.Instance,
+        int => Int32Formatter.Instance,
+        long => Int64Formatter.Instance,
+        byte => ByteFormatter.Instance,
+        ushort => UInt16Formatter.Instance,
+        uint => UInt32Formatter.Instance,
+        ulong => UInt64Formatter.Instance,
+        double => DoubleFormatter.Instance,
+        TimeSpan => TimeSpanFormatter.Instance,
+        _ => throw new NotSupportedException($"{typeof(T)} is not a basic type"),
+    };
+}
+
+/// <summary>Stands for a type that no formatter was made for, and says so when it is used.</summary>
+internal sealed class MissingFormatter<T> : IMessagePackFormatter<T>
+{
+    public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
+        throw Refusal();
+
+    public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) => throw Refusal();
+
+    private static NotSupportedException Refusal() => new(
+        $"{typeof(T)} cannot be written as MessagePack by itself: mark a record with [MessagePackObject], "
+        + "an abstract one with [Union]");
+}
+
+/// <summary>A string. The package's own formatter takes nil, and U+FFFD for bytes that are no UTF-8.</summary>
+internal readonly struct TextFormatter : IMessagePackFormatter<string>
+{
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
+
+    public void Serialize(ref MessagePackWriter writer, string value, MessagePackSerializerOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        writer.Write(value);
+    }
+
+    public string Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+        reader.TryReadStringSpan(out var utf8)
+            ? StrictUtf8.GetString(utf8)
+            : throw new InvalidDataException("nil where a string is needed");
+}
+
+/// <summary>Reads a copy: the input's buffer may be used again.</summary>
+internal readonly struct BytesFormatter : IMessagePackFormatter<ReadOnlyMemory<byte>>
+{
+    public void Serialize(
+        ref MessagePackWriter writer, ReadOnlyMemory<byte> value, MessagePackSerializerOptions options) =>
+        writer.Write(value.Span);
+
+    /// <remarks>The package would take a string too.</remarks>
+    public ReadOnlyMemory<byte> Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+        reader.NextMessagePackType == MessagePackType.Binary
+            ? reader.ReadBytes()!.Value.ToArray()
+            : throw new InvalidDataException($"{reader.NextMessagePackType} where binary data is needed");
+}
+
+/// <summary>An id is its string; the default value of the struct counts as the empty one.</summary>
+internal readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T : struct, IStringId<T>
+{
+    public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
+        writer.Write(value.Value ?? "");
+
+    public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+        T.From(default(TextFormatter).Deserialize(ref reader, options));
+}
+
+/// <summary>
+/// A moment to 100 ns as the timestamp of MessagePack; it comes back in UTC. The package's formatter would write the
+/// offset too, and its reader takes more nanoseconds than a second has.
+/// </summary>
+internal readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
+{
+    private const int SecondBits = 34;
+    private const uint NanosecondsPerSecond = 1_000_000_000;
+
+    private static readonly long MinSeconds = DateTimeOffset.MinValue.ToUnixTimeSeconds();
+    private static readonly long MaxSeconds = DateTimeOffset.MaxValue.ToUnixTimeSeconds();
+
+    public void Serialize(ref MessagePackWriter writer, DateTimeOffset value, MessagePackSerializerOptions options) =>
+        writer.Write(value.UtcDateTime);
+
+    public DateTimeOffset Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
+    {
+        var header = reader.ReadExtensionFormatHeader();
+        if (header.TypeCode != ReservedMessagePackExtensionTypeCode.DateTime)
+            throw new InvalidDataException($"extension {header.TypeCode} where a timestamp is needed");
+        var content = reader.ReadRaw(header.Length).FirstSpan;
+        var (seconds, nanoseconds) = content.Length switch
+        {
+            4 => (BinaryPrimitives.ReadUInt32BigEndian(content), 0u),
+            8 when BinaryPrimitives.ReadUInt64BigEndian(content) is var both =>
+                ((long)(both & ((1UL << SecondBits) - 1)), (uint)(both >> SecondBits)),
+            12 => (BinaryPrimitives.ReadInt64BigEndian(content[4..]), BinaryPrimitives.ReadUInt32BigEndian(content)),
+            var length => throw new InvalidDataException($"{length} bytes are not a valid timestamp"),
+        };
+        if (nanoseconds >= NanosecondsPerSecond || seconds < MinSeconds || seconds > MaxSeconds)
+            throw new InvalidDataException("a timestamp is out of range");
+        return DateTimeOffset.UnixEpoch.AddTicks(
+            (seconds * TimeSpan.TicksPerSecond) + (nanoseconds / TimeSpan.NanosecondsPerTick));
+    }
+}
+
+/// <summary>An enum is its number. A number without a name is kept: a newer version may have one for it.</summary>
+internal readonly struct EnumFormatter<T, TNumber> : IMessagePackFormatter<T>
+    where T : struct, Enum
+    where TNumber : struct
+{
+    public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
+        default(BasicFormatter<TNumber>).Serialize(ref writer, Unsafe.BitCast<T, TNumber>(value), options);
+
+    public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+        Unsafe.BitCast<TNumber, T>(default(BasicFormatter<TNumber>).Deserialize(ref reader, options));
+}
+
+internal readonly struct NullableFormatter<T, TFormatter> : IMessagePackFormatter<T?>
+    where T : struct
+    where TFormatter : struct, IMessagePackFormatter<T>
+{
+    public void Serialize(ref MessagePackWriter writer, T? value, MessagePackSerializerOptions options)
+    {
+        if (value is { } present)
+            default(TFormatter).Serialize(ref writer, present, options);
+        else
+            writer.WriteNil();
+    }
+
+    public T? Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+        reader.TryReadNil() ? null : default(TFormatter).Deserialize(ref reader, options);
+}
+
+/// <summary>The default array is written as nil and comes back empty.</summary>
+internal readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFormatter<ImmutableArray<T>>
+    where TFormatter : struct, IMessagePackFormatter<T>
+{
+    /// <summary>More room than this is made only for items that are really there.</summary>
+    private const int TrustedCount = 1024;
+
+    public void Serialize(ref MessagePackWriter writer, ImmutableArray<T> value, MessagePackSerializerOptions options)
+    {
+        if (value.IsDefault)
+        {
+            writer.WriteNil();
+            return;
+        }
+        writer.WriteArrayHeader(value.Length);
+        foreach (var item in value)
+            default(TFormatter).Serialize(ref writer, item, options);
+    }
+
+    public ImmutableArray<T> Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
+    {
+        if (reader.TryReadNil())
+            return [];
+        var count = reader.EnterArray(options);
+        T[] items = count == 0 ? [] : new T[Math.Min(count, TrustedCount)];
+        for (var i = 0; i < count; i++)
+        {
+            if (i == items.Length)
+                Array.Resize(ref items, (int)Math.Min(count, items.Length * 2L));
+            items[i] = default(TFormatter).Deserialize(ref reader, options);
+        }
+        reader.LeaveArray(count, count);
+        return ImmutableCollectionsMarshal.AsImmutableArray(items);
+    }
+}
+
+/// <summary>Maps from strings, in ordinal order whatever the order of the value or the input is.</summary>
+internal readonly struct StringMapFormatter<T, TFormatter> : IMessagePackFormatter<ImmutableSortedDictionary<string, T>>
+    where TFormatter : struct, IMessagePackFormatter<T>
+{
+    public static readonly ImmutableSortedDictionary<string, T> None =
+        ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
+
+    public void Serialize(
+        ref MessagePackWriter writer, ImmutableSortedDictionary<string, T> value, MessagePackSerializerOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        writer.WriteMapHeader(value.Count);
+        foreach (var (key, item) in value.WithComparers(StringComparer.Ordinal))
+        {
+            writer.Write(key);
+            default(TFormatter).Serialize(ref writer, item, options);
+        }
+    }
+
+    public ImmutableSortedDictionary<string, T> Deserialize(
+        ref MessagePackReader reader, MessagePackSerializerOptions options)
+    {
+        var count = reader.EnterMap(options);
+        if (count == 0)
+        {
+            reader.Depth--;
+            return None;
+        }
+        var map = None.ToBuilder();
+        for (var i = 0; i < count; i++)
+        {
+            var key = default(TextFormatter).Deserialize(ref reader, options);
+            if (map.ContainsKey(key))
+                throw new InvalidDataException("a key of a map occurs twice");
+            map.Add(key, default(TFormatter).Deserialize(ref reader, options));
+        }
+        reader.Depth--;
+        return map.ToImmutable();
+    }
+}
+
+/// <summary>What a required member gets when the data lacks it: a record that lacks all of its own.</summary>
+internal static class EmptyRecord
+{
+    private static readonly byte[] NoSlots = [0x90];
+
+    public static T Of<T, TFormatter>(MessagePackSerializerOptions options)
+        where TFormatter : struct, IMessagePackFormatter<T>
+    {
+        var reader = new MessagePackReader(NoSlots);
+        return default(TFormatter).Deserialize(ref reader, options);
+    }
+}
+
+/// <summary>The number that says which member of a closed hierarchy follows.</summary>
+internal static class UnionTag
+{
+    /// <param name="slots">of the array that the reader has entered</param>
+    public static long Read(ref MessagePackReader reader, int slots, string union) => slots >= 2
+        ? reader.ReadInt64()
+        : throw new InvalidDataException($"{union} is written as [tag, value], but there are {slots} values");
+
+    public static InvalidDataException Unknown(long tag, string union) =>
+        new($"{union} has no member with tag {tag}: the data may have been written by a newer version");
+
+    public static NotSupportedException Missing(Type type, Type union) =>
+        new($"{type} has no [Union] tag in {union}");
+}

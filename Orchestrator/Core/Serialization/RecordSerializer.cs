@@ -1,0 +1,79 @@
+using System.Buffers;
+using System.Text;
+using MessagePack;
+using MessagePack.Formatters;
+
+namespace Orchestrator.Core.Serialization;
+
+/// <summary>
+/// Records as MessagePack: those with <see cref="MessagePackObjectAttribute"/> as arrays by <see cref="KeyAttribute"/>,
+/// closed hierarchies with <see cref="UnionAttribute"/> as <c>[tag, record]</c>. Equal values give equal bytes.
+/// </summary>
+/// <remarks>
+/// Readers pass over slots they do not know. A slot that is missing or nil keeps what the property's initializer says;
+/// a <c>required</c> property, which has none, gets the empty value of its type. So versions can talk to each other.
+/// </remarks>
+public static class RecordSerializer
+{
+    /// <summary>Records and collections inside each other.</summary>
+    private const int MaxDepth = 100;
+
+    private static readonly MessagePackSerializerOptions Options =
+        new MessagePackSerializerOptions(RecordResolver.Instance)
+        .WithSecurity(MessagePackSecurity.UntrustedData.WithMaximumObjectGraphDepth(MaxDepth));
+
+    public static void Serialize<T>(IBufferWriter<byte> output, T value) =>
+        Serialize(output, value, Known<T>.Formatter);
+
+    public static byte[] Serialize<T>(T value)
+    {
+        var output = new ArrayBufferWriter<byte>();
+        Serialize(output, value);
+        return output.WrittenSpan.ToArray();
+    }
+
+    /// <exception cref="InvalidDataException">the bytes are not exactly one value of this type</exception>
+    public static T Deserialize<T>(ReadOnlyMemory<byte> bytes) => Deserialize(bytes, Known<T>.Formatter);
+
+    internal static void Serialize<T>(IBufferWriter<byte> output, T value, IMessagePackFormatter<T> formatter)
+    {
+        var writer = new MessagePackWriter(output);
+        formatter.Serialize(ref writer, value, Options);
+        writer.Flush();
+    }
+
+    internal static T Deserialize<T>(ReadOnlyMemory<byte> bytes, IMessagePackFormatter<T> formatter)
+    {
+        var reader = new MessagePackReader(bytes);
+        try
+        {
+            var value = formatter.Deserialize(ref reader, Options);
+            return reader.End
+                ? value
+                : throw new InvalidDataException($"{bytes.Length - reader.Consumed} unexpected trailing bytes");
+        }
+        catch (Exception e) when (ProblemOf(e) is { } problem)
+        {
+            throw new InvalidDataException(
+                $"cannot read {typeof(T).Name} from {bytes.Length} bytes of MessagePack: {problem} at byte "
+                + $"{reader.Consumed}", e);
+        }
+    }
+
+    /// <summary>What the package means by an exception; null for those that do not speak of the bytes.</summary>
+    private static string? ProblemOf(Exception e) => e switch
+    {
+        InvalidDataException or MessagePackSerializationException => e.Message,
+        DecoderFallbackException => "a string is not UTF-8",
+        EndOfStreamException or ArgumentOutOfRangeException => "the data ends too early",
+        OverflowException => "a number is out of the range of its type",
+        InsufficientExecutionStackException => $"values are nested deeper than {MaxDepth}",
+        _ => null,
+    };
+
+    private static class Known<T>
+    {
+        public static readonly IMessagePackFormatter<T> Formatter =
+            RecordResolver.Instance.GetFormatter<T>() ?? new MissingFormatter<T>();
+    }
+}

@@ -1,0 +1,156 @@
+using System.Text;
+using System.Text.Unicode;
+using Orchestrator.Core.Model;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Templating;
+
+/// <summary>A secret or config that becomes an environment variable.</summary>
+/// <param name="Source">its kind and name, for messages</param>
+/// <param name="IsSecret">false for a config without templates, which API users can read anyway</param>
+public sealed record VariableSource(string Name, string Source, ReadOnlyMemory<byte> Data, bool IsSecret);
+
+/// <summary>Its message never contains a value.</summary>
+public sealed class VariableException(string message) : Exception(message);
+
+/// <summary>
+/// The environment of one container: variables from configs and secrets, then <see cref="ContainerSpec.Env"/>. With
+/// <see cref="ContainerOptions.ExpandsVariables"/>, <c>$(NAME)</c> is expanded by Kubernetes' rules.
+/// </summary>
+/// <remarks>Every method throws <see cref="VariableException"/> for a value that no program can get.</remarks>
+public sealed class ContainerVariables
+{
+    /// <summary>Linux limits each variable and argument to 128 KiB, including the terminator.</summary>
+    public const int MaxBytes = (128 * 1024) - 1;
+
+    /// <summary>Of all variables and arguments. Linux allows 2 MiB with the usual stack size.</summary>
+    public const int MaxTotalBytes = 1024 * 1024;
+
+    public const string SecretProgram = "the name of the program must not contain a secret, which errors would show";
+
+    private readonly OrderedDictionary<string, Value> _values = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _stored = new(StringComparer.Ordinal);
+    private readonly bool _expands;
+    private int _total;
+
+    /// <param name="env">with templates expanded</param>
+    public ContainerVariables(IEnumerable<VariableSource> sources, ImmutableArray<string> env, bool expands)
+    {
+        _expands = expands;
+        foreach (var source in sources)
+        {
+            var what = $"{source.Source} as variable {source.Name}";
+            if (source.Data.Span.Contains((byte)0) || !Utf8.IsValid(source.Data.Span))
+                throw new VariableException(
+                    $"{what}: it contains a NUL byte or is not UTF-8: convert it to UTF-8, or mount it as a file");
+            Set(source.Name, new Value(Encoding.UTF8.GetString(source.Data.Span), source.IsSecret), what);
+            _stored.Add(source.Name);
+        }
+        foreach (var parts in env.Select(entry => entry.Split('=', 2)))
+        {
+            var what = $"variable {parts[0]}";
+            Set(parts[0], parts is [_, var text] ? Expand(text, what) : default, what);
+            _stored.Remove(parts[0]);
+        }
+    }
+
+    /// <summary>The container with its final variables and arguments, and with the label of hidden values.</summary>
+    /// <param name="probes">the command lines of its exec probes</param>
+    public ContainerSpec ApplyTo(ContainerSpec container, IEnumerable<ImmutableArray<string>> probes)
+    {
+        var (command, args) = (Expand(container.Command, "the command"), Expand(container.Args, "the arguments"));
+        RequirePublicProgram(container.Command is [""] ? args : command);
+        var hidden = new HiddenValues
+        {
+            Variables =
+                [.. _values.Where(pair => pair.Value.IsSecret || _stored.Contains(pair.Key)).Select(pair => pair.Key)],
+            Command = SecretsIn(command),
+            Args = SecretsIn(args),
+            InProbes = probes.Select(ExpandProbe).ToList().Exists(probe => probe.Any(word => word.IsSecret)),
+        }.ToLabel();
+        return container with
+        {
+            Env = [.. _values.Select(pair => pair.Value.Text is { } text ? $"{pair.Key}={text}" : pair.Key)],
+            Command = TextsOf(command),
+            Args = TextsOf(args),
+            Labels = hidden.Length > 0 ? container.Labels.SetItem(HiddenValues.Label, hidden) : container.Labels,
+        };
+    }
+
+    public ImmutableArray<string> CommandOfProbe(ImmutableArray<string> words) => TextsOf(ExpandProbe(words));
+
+    private ImmutableArray<Value> ExpandProbe(ImmutableArray<string> words)
+    {
+        var expanded = Expand(words, "a probe");
+        RequirePublicProgram(expanded);
+        return expanded;
+    }
+
+    private static void RequirePublicProgram(ImmutableArray<Value> words)
+    {
+        if (words is [{ IsSecret: true }, ..])
+            throw new VariableException(SecretProgram);
+    }
+
+    private static ImmutableArray<string> TextsOf(ImmutableArray<Value> words) => [.. words.Select(word => word.Text!)];
+
+    private static ImmutableArray<int> SecretsIn(ImmutableArray<Value> words) =>
+        [.. Enumerable.Range(0, words.Length).Where(index => words[index].IsSecret)];
+
+    private void Set(string name, Value value, string what)
+    {
+        Count($"{name}={value.Text}", what);
+        _values[name] = value;
+    }
+
+    private ImmutableArray<Value> Expand(ImmutableArray<string> words, string what) =>
+    [
+        .. words.Select(word =>
+        {
+            var value = Expand(word, what);
+            Count(value.Text!, what);
+            return value;
+        }),
+    ];
+
+    private Value Expand(string text, string what)
+    {
+        if (!_expands || !text.Contains('$', StringComparison.Ordinal))
+            return new Value(text, IsSecret: false);
+        var (result, isSecret, lastEnd) = (new StringBuilder(), false, text.LastIndexOf(')'));
+        for (var i = 0; i < text.Length; i++)
+        {
+            if (text.AsSpan(i).StartsWith("$(") && i < lastEnd)
+            {
+                var end = text.IndexOf(')', i);
+                var value = _values.GetValueOrDefault(text[(i + 2)..end]);
+                result.Append(value.Text ?? text[i..(end + 1)]);
+                (isSecret, i) = (isSecret || value.IsSecret, end);
+            }
+            else
+            {
+                result.Append(text[i]);
+                i += text.AsSpan(i).StartsWith("$$") ? 1 : 0;
+            }
+            if (result.Length > MaxBytes)
+                throw TooLarge(what);
+        }
+        return new Value(result.ToString(), isSecret);
+    }
+
+    private void Count(string text, string what)
+    {
+        var bytes = Encoding.UTF8.GetByteCount(text);
+        if (bytes > MaxBytes)
+            throw TooLarge(what);
+        if ((_total += bytes) > MaxTotalBytes)
+            throw new VariableException(
+                $"{what}: the variables and arguments together exceed 1 MiB: pass large values as files");
+    }
+
+    private static VariableException TooLarge(string what) =>
+        new($"{what}: a variable or argument must be smaller than 128 KiB: pass the value as a file");
+
+    /// <param name="Text">null for a name without a value, which removes the image's variable</param>
+    private readonly record struct Value(string? Text, bool IsSecret);
+}

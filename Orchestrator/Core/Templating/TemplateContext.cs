@@ -1,0 +1,94 @@
+using System.Globalization;
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Templating;
+
+/// <summary>What the templates of one task are filled in from.</summary>
+public sealed record TemplateContext
+{
+    public ServiceId ServiceId { get; init; }
+
+    public string ServiceName { get; init; } = "";
+
+    public ImmutableSortedDictionary<string, string> ServiceLabels { get; init; } = StringMap.Empty;
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    public string Namespace { get; init; } = "";
+
+    public NodeId NodeId { get; init; }
+
+    /// <inheritdoc cref="NodeStatus.Address"/>
+    public string NodeAddress { get; init; } = "";
+
+    /// <summary>On the first overlay network that the service names, or else on ingress. Empty without one.</summary>
+    public string TaskAddress { get; init; } = "";
+
+    public string Hostname { get; init; } = "";
+
+    public Platform Platform { get; init; } = new();
+
+    public TaskId TaskId { get; init; }
+
+    public string TaskName { get; init; } = "";
+
+    /// <summary>0 = the node is the slot; it shows as nothing then.</summary>
+    public int Slot { get; init; }
+
+    /// <summary>null outside of secrets and configs.</summary>
+    public TemplateTexts? Texts { get; init; }
+
+    public static TemplateContext Of(Assignment task, NodeDescription node) => new()
+    {
+        ServiceId = task.ServiceId,
+        ServiceName = task.ServiceName,
+        ServiceLabels = task.ServiceLabels,
+        NodeId = task.NodeId,
+        Hostname = node.Hostname,
+        Platform = node.Platform,
+        TaskId = task.TaskId,
+        TaskName = task.TaskName,
+        Slot = task.Slot,
+        Namespace = task.Namespace,
+        NodeAddress = task.NodeAddress,
+        TaskAddress = FirstAddress(
+            task.Template, task.Networks.Select(joined => (joined.Network.Id.Value, joined.Address))),
+    };
+
+    /// <summary>On a manager: the values that the task's agent uses.</summary>
+    public static TemplateContext Of(ServiceTask task, ServiceSpec spec, Node node)
+    {
+        var assignment = new Assignment
+        {
+            TaskId = task.Id, ServiceId = task.ServiceId, ServiceName = spec.Name, ServiceLabels = spec.Labels,
+            Namespace = spec.Namespace, Slot = task.Slot, NodeId = node.Id, Template = spec.Template,
+        };
+        return Of(assignment, node.Description) with
+        {
+            NodeAddress = node.Status.Address,
+            TaskAddress = FirstAddress(spec.Template, task.Addresses.Select(one => (one.Network.Value, one.Address))),
+        };
+    }
+
+    internal string SlotText => Slot == 0 ? "" : Slot.ToString(CultureInfo.InvariantCulture);
+
+    internal string OrdinalText => Math.Max(Slot - 1, 0).ToString(CultureInfo.InvariantCulture);
+
+    private static string FirstAddress(TaskTemplate template, IEnumerable<(string Network, string Address)> joined)
+    {
+        var known = joined.Where(one => one.Address.Length > 0).ToArray();
+        return template.Networks.SelectMany(named => known.Where(one => one.Network == named.Network)).Concat(known)
+            .Select(one => one.Address).FirstOrDefault("");
+    }
+}
+
+/// <summary>What only templates in secrets and configs may ask for; null when there is none of that name.</summary>
+public sealed record TemplateTexts
+{
+    public required Func<string, string?> Variable { get; init; }
+
+    /// <summary>By the target that the service gives it.</summary>
+    public required Func<string, string?> Secret { get; init; }
+
+    /// <summary>By the target that the service gives it.</summary>
+    public required Func<string, string?> Config { get; init; }
+}

@@ -1,0 +1,78 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.Executable.Clustering;
+
+/// <summary>Makes what a new cluster begins with: its CA, its tokens, and its first manager.</summary>
+internal sealed class ClusterFounder : IDisposable
+{
+    private readonly CertificateAuthority _ca;
+
+    private ClusterFounder(CertificateAuthority ca, NodeIdentity identity, ClusterSpec spec, string unlockKey)
+    {
+        _ca = ca;
+        Identity = identity;
+        Spec = spec;
+        UnlockKey = unlockKey;
+    }
+
+    /// <inheritdoc cref="Cluster.UnlockKey"/>
+    public string UnlockKey { get; }
+
+    public NodeIdentity Identity { get; }
+
+    private ClusterSpec Spec { get; }
+
+    public static ClusterFounder Create(ClusterSpec spec, HostContext context)
+    {
+        var ca = CertificateAuthority.Create(context.Now);
+        var peer = new PeerIdentity(
+            new NodeId(context.Ids.Next()), NodeRole.Manager, new ClusterId(context.Ids.Next()));
+        using var request = new KeyAndRequest();
+        var certificate = ca.Issue(peer, request.RequestPem, context.Now, spec.CertificateLifetime);
+        var unlockKey = spec.AutoLock ? UnlockKeys.Create(context.Ids) : "";
+        return new ClusterFounder(ca, request.Complete(certificate, ca.CertificatePem), spec, unlockKey);
+    }
+
+    /// <summary>The first transaction of the cluster's log.</summary>
+    /// <param name="runtime">of this host, which says the rest of itself later</param>
+    public Transaction FirstTransaction(
+        InitCommand command, string managerAddress, string runtime, HostContext context)
+    {
+        var cluster = new Cluster
+        {
+            Id = Identity.ClusterId,
+            Meta = ObjectMeta.New(context.Now),
+            Spec = Spec,
+            CaCertificate = _ca.CertificatePem,
+            CaKey = _ca.KeyPem,
+            UnlockKey = UnlockKey,
+            WorkerToken = JoinToken.Create(_ca.Certificate, context.Ids).Reveal(),
+            ManagerToken = JoinToken.Create(_ca.Certificate, context.Ids).Reveal(),
+        };
+        var node = new Node
+        {
+            Id = Identity.NodeId,
+            Meta = ObjectMeta.New(context.Now),
+            Spec = new NodeSpec { Role = NodeRole.Manager, Availability = command.Availability },
+            Description = new NodeDescription { Hostname = context.Options.Hostname, Runtime = runtime },
+            Status = new NodeStatus { Since = context.Now },
+            ManagerAddress = managerAddress,
+        };
+        var routed = new NodeDescription { Networking = new NodeNetworking { Routes = HostRoutes.Read() } };
+        var ingress = IngressNetwork.New(
+            StateSnapshot.Empty, cluster, new NetworkId(context.Ids.Next()), context.Now,
+            node with { Description = routed });
+        // There is no older manager: a new cluster has all that this version knows.
+        return Transaction.Of(Change.Create(ingress.Cluster), Change.Create(ingress.Network), Change.Create(node)) with
+        {
+            Format = Transaction.CurrentFormat,
+        };
+    }
+
+    public void Dispose() => _ca.Dispose();
+}

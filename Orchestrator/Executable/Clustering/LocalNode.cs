@@ -1,0 +1,586 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.Executable.Composition;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Executable.Doctor;
+using Orchestrator.Executable.Recovery;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Clustering;
+using Orchestrator.NodeAgent.Engines;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.Raft.Log;
+
+namespace Orchestrator.Executable.Clustering;
+
+/// <summary>This host's part in a cluster: none, worker or manager. One command at a time changes it.</summary>
+internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
+{
+    /// <summary>How long the end of the daemon waits for a command that it has interrupted.</summary>
+    private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(2);
+
+    /// <summary>Between two tries to stop the tasks of a node that was removed.</summary>
+    private static readonly TimeSpan RemovalPause = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan FencePause = TimeSpan.FromMilliseconds(500);
+
+    private readonly HostContext _context;
+    private readonly ApiContext _api;
+    private readonly DataPaths _paths;
+    private readonly StoredNodeFile _stateFile;
+    private readonly IdentityDirectory _identities;
+    private readonly ILogger _logger;
+    private readonly LocalEngine _host;
+    private readonly Departure _departure;
+    private readonly RoleLoop _roles;
+    private readonly FactsReader _facts;
+    private readonly RegistryClient _registries;
+    private readonly LocalNetworks _networks;
+    private readonly SemaphoreSlim _gate = new(1);
+    private readonly CancellationTokenSource _ending = new();
+    private readonly Channel<RunningNode> _removed = Channel.CreateBounded<RunningNode>(1);
+    private volatile RunningNode? _membership;
+
+    /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
+    private string? _joinKey;
+
+    /// <summary>The membership that waits for the unlock key.</summary>
+    private volatile StoredNode? _locked;
+
+    public LocalNode(HostContext context)
+    {
+        _context = context;
+        _paths = new DataPaths(context.Options.DataDirectory);
+        _stateFile = new StoredNodeFile(_paths.Root);
+        _identities = new IdentityDirectory(_paths.Root, context.Seal);
+        _logger = context.Logging.For("NodeMembership.LocalNode");
+        _departure = new Departure(context, _logger);
+        _roles = new RoleLoop(context, _stateFile, () => _membership, _logger);
+        _host = HostDescription.Read(context.Options);
+        _facts = new FactsReader(context, () => new PosixDisk());
+        _registries = new RegistryClient(context.Options.InsecureRegistries, context.Time);
+        _networks = RuntimeFactory.NetworksOf(context);
+        _api = new ApiContext(this, _registries) { LogLevels = context.LogLevels, Time = context.Time };
+    }
+
+    public ApiContext Api => _api;
+
+    /// <summary>Null while this host is in no cluster, or is locked.</summary>
+    public RunningNode? Current => _membership;
+
+    /// <summary>Null without discovery.</summary>
+    public Func<CancellationToken, Task<DiscoveryFacts>>? ExamineDiscovery { private get; set; }
+
+    public LocalEngine Engine => _membership is { } current ? _host.With(current.Description) : _host;
+
+    public ILocalNetworks? Networks => _membership?.State.Runtime == RuntimeFactory.Docker ? _networks : null;
+
+    public string? EngineSocket => (_membership is { } current
+        ? current.State.Runtime == RuntimeFactory.Docker
+        : _context.Options.Runtime != RuntimeChoice.Process && File.Exists(_context.Options.DockerSocket))
+        ? _context.Options.DockerSocket
+        : null;
+
+    public LocalNodeStatus Status => _membership?.Status ?? (_locked is { } locked
+        ? new LocalNodeStatus
+        {
+            Role = LocalNodeRole.Manager, NodeId = new NodeId(locked.NodeId), IsLocked = true,
+            Error = NodeRefusals.Locked,
+        }
+        : new LocalNodeStatus());
+
+    /// <summary>
+    /// Takes up the membership of an earlier run, if there was one; else clears what an interrupted attempt left.
+    /// </summary>
+    /// <exception cref="OptionException">the stored state cannot be used</exception>
+    public async Task ResumeAsync()
+    {
+        try
+        {
+            _context.Seal.Load();
+        }
+        catch (InvalidDataException exception)
+        {
+            throw new OptionException(exception.Message);
+        }
+        if (_stateFile.Load() is not { } state)
+        {
+            Forget();
+            await LeaveFormerNetworksAsync();
+            return;
+        }
+        if (_context.Seal.IsLocked)
+        {
+            _locked = state;
+            LogLocked(_logger);
+            return;
+        }
+        var identity = new LiveIdentity(NodeSetup.Load(_identities, _paths.Root));
+        if (ManagerCertificate.RenewExpired(state, identity, _context))
+            _identities.Save(identity.Current);
+        (state, var manager) = await _roles.ResumeAsync(state, identity);
+        Activate(state, identity, manager);
+        LogResumed(_logger, state.NodeId, state.Manager ? "manager" : "worker");
+    }
+
+    public async Task UnlockAsync(byte[] key, CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_locked is null)
+            throw ApiException.Conflict("swarm is not locked");
+        if (!_context.Seal.TryUnlock(key))
+            throw new ApiException(401, "swarm could not be unlocked: invalid key provided");
+        await ResumeOrEndAsync();
+        _locked = null;
+    }
+
+    public async Task ApplyUnlockKeyAsync(CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_membership?.Manager?.Role.Store is not { Current.Cluster: not null } store)
+            return;
+        try
+        {
+            _context.Seal.Follow(() => store.Current.Cluster!.UnlockKey);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw ApiException.Unavailable("the cluster was updated, but this manager cannot store the change yet and "
+                + $"keeps retrying: {exception.Message}. Get the current key now: swarmnet unlock-key");
+        }
+    }
+
+    public async Task<string> InitAsync(InitCommand command, CancellationToken aborted)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        var ct = either.Token;
+        using var turn = await EnterAsync(ct);
+        if (command.ForceNewCluster)
+            return await ForceNewClusterAsync(command);
+        NodeRefusals.RequireOutside(Status);
+        var addresses = NodeSetup.Choose(command.ListenAddress, command.AdvertiseAddress, _context);
+        var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
+        var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
+        var id = await AllOrNothingAsync(async undo =>
+        {
+            using var founder = ClusterFounder.Create(command.Spec, _context);
+            _context.Seal.Follow(() => founder.UnlockKey);
+            var first = new FirstManager(founder.Identity, addresses, runtime) { DataAddress = dataAddress };
+            var state = await StartFirstAsync(
+                first, address => founder.FirstTransaction(command, address, runtime, _context), undo, ct);
+            LogFounded(_logger, state.ClusterId, state.NodeId);
+            return state.NodeId;
+        });
+        await _membership!.Manager!.UntilReadyAsync(new NodeId(id), ct);
+        return id;
+    }
+
+    public async Task JoinAsync(JoinCommand command, CancellationToken aborted)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        var ct = either.Token;
+        using var turn = await EnterAsync(ct);
+        NodeRefusals.RequireOutside(Status);
+        await JoinInTurnAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
+    }
+
+    /// <summary>Does nothing on a host that is a member, or that has left a cluster.</summary>
+    /// <param name="managers">returns the addresses to keep, once this host has its certificate</param>
+    /// <exception cref="ApiException">the join failed; nothing is left of the attempt</exception>
+    public async Task JoinUnattendedAsync(
+        JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        // The file decides, not the status: a member that failed to restart is inactive, and a join erases its log.
+        if (_stateFile.IsNewHost)
+            await JoinInTurnAsync(command, managers, ct);
+    }
+
+    private async Task JoinInTurnAsync(
+        JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
+    {
+        var addresses = NodeSetup.ChooseLater(command.ListenAddress, command.AdvertiseAddress, _context);
+        var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
+        var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
+        await AllOrNothingAsync(async undo =>
+        {
+            var joined = await ClusterJoin.RunAsync(command, _joinKey ??= _context.Ids.Next(), _context, ct);
+            _joinKey = null;
+            _identities.Save(joined);
+            var state = new StoredNode
+            {
+                NodeId = joined.NodeId.Value,
+                ClusterId = joined.ClusterId.Value,
+                ListenAddress = addresses?.Listen.ToString() ?? command.ListenAddress,
+                AdvertiseAddress = addresses?.Advertise.ToString() ?? "",
+                DataAddress = dataAddress,
+                Runtime = runtime,
+            };
+            var identity = new LiveIdentity(joined);
+            var withdrawal = new JoinRollback(identity, command.RemoteAddresses, _context, _logger);
+            undo.Add(withdrawal);
+            var known = await managers(identity);
+            state.Managers = [.. known];
+            RunningManager? manager = null;
+            if (joined.Role == NodeRole.Manager)
+            {
+                (state, manager) = await _roles.BeginAsync(state, identity, command.RemoteAddresses, ct);
+                state.Managers = [.. known];
+                withdrawal.Manager = manager;
+                await manager.Role.JoinAsync(ct);
+            }
+            _stateFile.Save(state);
+            Activate(state, identity, manager);
+            LogJoined(_logger, state.ClusterId, state.NodeId);
+            return state.NodeId;
+        });
+    }
+
+    /// <remarks>Once begun it comes to its end, also when the client goes away: a node leaves whole or not at all.
+    /// </remarks>
+    public async Task LeaveAsync(bool force, CancellationToken aborted)
+    {
+        using var turn = await EnterAsync(aborted);
+        var ct = _ending.Token;
+        if (_locked is { } locked)
+        {
+            await _departure.RemoveTasksAsync(locked, ct);
+            EndStoredMembership();
+            Forget();
+            _locked = null;
+            LogLeft(_logger, locked.ClusterId);
+            return;
+        }
+        if (_membership is not { } current)
+            throw ApiException.Unavailable("This node is not part of a swarm");
+        if (current.Manager is { Role.IsAlone: false } manager)
+            await _departure.StepDownAsync(ContextOf(manager), manager.Role, ct);
+        await _departure.StopTasksAsync(current, force, ct);
+        await ClusterJoin.SayFarewellAsync(current, _context, ct);
+        await EndAsync(current);
+        LogLeft(_logger, current.State.ClusterId);
+    }
+
+    public async Task<RestoredCluster> RestoreAsync(
+        RestoreCommand command, Stream backup, CancellationToken aborted)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        var ct = either.Token;
+        using var turn = await EnterAsync(ct);
+        NodeRefusals.RequireOutside(Status);
+        var addresses = NodeSetup.Choose(command.ListenAddress, command.AdvertiseAddress, _context);
+        var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
+        var restore = await ClusterRestore.ReadAsync(command, backup, _context, ct);
+        var id = await AllOrNothingAsync(async undo =>
+        {
+            _context.Seal.Follow(() => restore.UnlockKey);
+            restore.MakeLog(_paths.Log, addresses.Advertise, _context);
+            var first = new FirstManager(restore.Identity, addresses, runtime);
+            var state = await StartFirstAsync(
+                first, address => restore.FirstTransaction(address, runtime, _context), undo, ct);
+            LogRestored(_logger, state.ClusterId, state.NodeId);
+            return state.NodeId;
+        });
+        await _membership!.Manager!.UntilReadyAsync(new NodeId(id), ct);
+        return restore.Outcome();
+    }
+
+    public async Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) =>
+        _membership is { } current ? await current.ReadUseAsync(ct) : [];
+
+    public async Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) =>
+        _membership is { } current ? await current.Traffic.ReadTotalsAsync(ct) : null;
+
+    public async Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct) =>
+        _membership is { } current
+            ? await new EngineUseClient(current.Agent, current.Identity, _context.Time).ReadAsync(request, ct)
+            : null;
+
+    public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
+
+    public async Task<HostFacts> ExamineAsync(CancellationToken ct) =>
+        await _facts.ReadAsync(_membership, ct) with
+        {
+            Discovery = ExamineDiscovery is { } examine ? await examine(ct) : null, Node = Status,
+        };
+
+    /// <summary>Stops this manager, changes its log and starts it again. Once begun it comes to its end.</summary>
+    private async Task<string> ForceNewClusterAsync(InitCommand command)
+    {
+        NodeRefusals.RequireManager(Status);
+        var current = _membership!;
+        var state = current.State.Copy();
+        state.Managers = []; // those of before might tell this node that it was removed
+        if (ForcedAddress.Of(command, state, _context) is { } chosen)
+            (state.ListenAddress, state.AdvertiseAddress) = (chosen.Listen.ToString(), chosen.Advertise.ToString());
+        if (command.DataPathAddress.Length > 0)
+            state.DataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
+        _api.Manager = null;
+        _membership = null;
+        try
+        {
+            await current.DisposeAsync();
+            // First, since the member asks for the address that is stored here, whatever its log says.
+            _stateFile.Save(state);
+            ForcedCluster.Make(state, _context);
+        }
+        catch (Exception exception) when (exception is LogException or IOException)
+        {
+            throw ApiException.Unavailable(exception.Message);
+        }
+        finally
+        {
+            await ResumeOrEndAsync(); // as what it was, when the log was not changed
+        }
+        return state.NodeId;
+    }
+
+    /// <summary>What cannot be taken up again now may be by the next daemon.</summary>
+    private async Task ResumeOrEndAsync()
+    {
+        try
+        {
+            await ResumeAsync();
+        }
+        catch (Exception exception)
+        {
+            _context.Fatal.TrySetResult(exception);
+            throw ApiException.Unavailable(
+                $"this manager cannot restart, so its daemon is exiting: {exception.Message}");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _api.Manager = null;
+        await _ending.CancelAsync();
+        // A command that is under way undoes what it did, and must not be disturbed at that.
+        var isAlone = await _gate.WaitAsync(CommandLimit);
+        if (_membership is { } current)
+            await current.DisposeAsync();
+        _api.Dispose();
+        _registries.Dispose();
+        _networks.Dispose();
+        if (!isAlone)
+            return;
+        _gate.Dispose();
+        _ending.Dispose();
+    }
+
+    /// <summary>Until cancelled: is a manager while the managers want it to be one.</summary>
+    public Task KeepRoleAsync(CancellationToken ct) => _roles.RunAsync(TryKeepRoleAsync, ct);
+
+    /// <summary>Stops the exclusive tasks when their lease expires, unless this manager is unlocked before.</summary>
+    public async Task FenceWhileLockedAsync(CancellationToken ct)
+    {
+        var fence = new LockedFence(_paths.Agent, HostUptime.Read, _context.Time, _logger);
+        while (_locked is not null && fence.HasTasks && !(fence.IsDue && await TryFenceAsync(fence, ct)))
+            await Task.Delay(FencePause, _context.Time, ct);
+    }
+
+    private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_locked is not { } state)
+            return true;
+        using var network = RunningNode.NetworkOf(state, _context);
+        await using var runtime = RuntimeFactory.Create(
+            state.Runtime, new ClusterId(state.ClusterId), _context, network);
+        return await fence.TryStopAsync(runtime, ct);
+    }
+
+    /// <summary>Until cancelled: leaves a cluster whose managers took this node out.</summary>
+    public async Task LeaveWhenRemovedAsync(CancellationToken ct)
+    {
+        await foreach (var expelled in _removed.Reader.ReadAllAsync(ct))
+        {
+            LogRemoved(_logger, expelled.State.ClusterId);
+            while (!await TryEndAsync(expelled, ct))
+                await Task.Delay(RemovalPause, _context.Time, ct);
+        }
+    }
+
+    /// <summary>Nobody would ever stop the tasks of a node that is none any more, so they go first.</summary>
+    private async Task<bool> TryEndAsync(RunningNode expelled, CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_membership != expelled)
+            return true;
+        if (!await _departure.TryStopTasksAsync(expelled, ct))
+            return false;
+        try
+        {
+            await EndAsync(expelled);
+            return true;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            LogTraces(_logger, exception.Message);
+            return false;
+        }
+    }
+
+    private async Task<bool> TryKeepRoleAsync(CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_membership is not { } current)
+            return true;
+        if (current.NextRoleStep() == RoleStep.StopManaging)
+            Serve(null);
+        var before = current.Manager;
+        var done = await _roles.StepAsync(current, ct);
+        if (current.Manager != before)
+            Serve(current.Manager);
+        return done;
+    }
+
+    private void Serve(RunningManager? manager) => _api.Manager = manager is null ? null : ContextOf(manager);
+
+    private ManagerContext ContextOf(RunningManager manager) => new(
+        manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
+    {
+        History = manager.Role.History,
+        Plugins = _context.Plugins,
+        Stats = manager.Output,
+        Streams = manager.Streams,
+        Usage = manager.Usage,
+    };
+
+    private void Activate(StoredNode state, LiveIdentity identity, RunningManager? manager)
+    {
+        RunningNode? started = null;
+        started = RunningNode.Start(
+            new RunningNodeContext(state, identity, manager), _context, new NodeEvents(
+                () => _removed.Writer.TryWrite(started!), _identities.Save, _roles.Look));
+        _membership = started;
+        Serve(manager);
+        _roles.Look();
+    }
+
+    /// <summary>Starts the only manager of a cluster that is new or restored.</summary>
+    /// <param name="transaction">what its log goes on with, by the address that others reach it under</param>
+    private async Task<StoredNode> StartFirstAsync(
+        FirstManager first, Func<string, Transaction> transaction, List<IAsyncDisposable> undo, CancellationToken ct)
+    {
+        _identities.Save(first.Identity);
+        var identity = new LiveIdentity(first.Identity);
+        var manager = await RunningManager.OpenAsync(_roles.SetupOf(first.Addresses, []), identity, _context);
+        undo.Add(manager);
+        var state = NodeSetup.StateOf(first.Identity, first.Addresses, manager.EndPoint, first.Runtime);
+        state.DataAddress = first.DataAddress;
+        var applied = await manager.Role.Node.ProposeAsync(transaction(state.AdvertiseAddress), ct);
+        Invariant.Require(applied.Accepted, "the first transaction has no conflicts");
+        _stateFile.Save(state);
+        Activate(state, identity, manager);
+        return state;
+    }
+
+    private async Task EndAsync(RunningNode current)
+    {
+        EndStoredMembership();
+        _api.Manager = null;
+        _membership = null;
+        await _departure.LeaveNetworksAsync(current.LeaveNetworksAsync);
+        await current.DisposeAsync();
+        Forget();
+    }
+
+    private void EndStoredMembership()
+    {
+        if (_context.Options.JoinTokenFile is null)
+            _stateFile.Remove();
+        else
+            _stateFile.Retire();
+    }
+
+    /// <summary>Of an earlier membership whose end was not clean.</summary>
+    private async Task LeaveFormerNetworksAsync()
+    {
+        if (!Directory.Exists(_paths.Networks))
+            return;
+        using var former = RunningNode.NetworkOf(new StoredNode(), _context);
+        await _departure.LeaveNetworksAsync(former.RemoveAsync);
+    }
+
+    private void Forget()
+    {
+        _identities.Delete();
+        _paths.ForgetMembership();
+        _context.Seal.Remove();
+    }
+
+    /// <summary>
+    /// Runs the steps of becoming a node; if one fails, all that was started is stopped and every trace removed.
+    /// </summary>
+    private async Task<string> AllOrNothingAsync(Func<List<IAsyncDisposable>, Task<string>> steps)
+    {
+        var undo = new List<IAsyncDisposable>();
+        try
+        {
+            // Of an earlier membership whose end was not clean: its log must not be taken for the new one's.
+            Forget();
+            return await steps(undo);
+        }
+        catch (Exception exception)
+        {
+            _stateFile.Remove();
+            foreach (var started in undo)
+                await started.DisposeAsync();
+            Forget();
+            if (exception is PeerException or IOException or UnauthorizedAccessException or LogException
+                or GroupException)
+                throw ApiException.Unavailable(exception.Message);
+            throw;
+        }
+    }
+
+    private async Task<Turn> EnterAsync(CancellationToken ct)
+    {
+        await _gate.WaitAsync(ct);
+        return new Turn(_gate);
+    }
+
+    private sealed record FirstManager(NodeIdentity Identity, AddressChoice Addresses, string Runtime)
+    {
+        public string DataAddress { get; init; } = "";
+    }
+
+    private readonly struct Turn(SemaphoreSlim gate) : IDisposable
+    {
+        public void Dispose() => gate.Release();
+    }
+
+    [LoggerMessage(LogLevel.Information, "created the cluster {Cluster}; this node is {Node}, its first manager")]
+    private static partial void LogFounded(ILogger logger, string cluster, string node);
+
+    [LoggerMessage(LogLevel.Information,
+        "restored the cluster {Cluster} from a backup; this node is {Node}, its only manager")]
+    private static partial void LogRestored(ILogger logger, string cluster, string node);
+
+    [LoggerMessage(LogLevel.Information, "joined the cluster {Cluster} as node {Node}")]
+    private static partial void LogJoined(ILogger logger, string cluster, string node);
+
+    [LoggerMessage(LogLevel.Information, "this host is node {Node}, a {Role}")]
+    private static partial void LogResumed(ILogger logger, string node, string role);
+
+    [LoggerMessage(LogLevel.Warning,
+        "this manager is locked, and stays out of the cluster until it is unlocked: run swarmnet unlock")]
+    private static partial void LogLocked(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "cannot remove this node's local cluster data yet: {Reason}")]
+    private static partial void LogTraces(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Information, "left the cluster {Cluster}")]
+    private static partial void LogLeft(ILogger logger, string cluster);
+
+    [LoggerMessage(LogLevel.Warning, "this node was removed from the cluster {Cluster}: stopping its tasks")]
+    private static partial void LogRemoved(ILogger logger, string cluster);
+}

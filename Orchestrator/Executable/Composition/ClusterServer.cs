@@ -1,0 +1,65 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Sessions;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>The one port that hosts of the cluster talk to: TLS 1.3 with certificates on both sides, HTTP/2.</summary>
+internal sealed class ClusterServer : IAsyncDisposable
+{
+    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
+    private const int MostConnections = 20_000;
+
+    private readonly WebApplication _application;
+
+    private ClusterServer(WebApplication application) => _application = application;
+
+    /// <summary>Where it listens, with the real port.</summary>
+    public IPEndPoint EndPoint { get; private init; } = new(IPAddress.None, 0);
+
+    /// <exception cref="IOException">the address cannot be listened on</exception>
+    public static async Task<ClusterServer> StartAsync(
+        IPEndPoint listen, LiveIdentity identity, HostContext context, Action<IEndpointRouteBuilder> map)
+    {
+        var logger = context.Logging.For("Roles.ClusterServer");
+        ListenOptions? bound = null;
+        var application = WebServer.Create(context.Logging, new ClusterAuthenticator(), kestrel =>
+        {
+            kestrel.Limits.MaxConcurrentConnections = MostConnections;
+            kestrel.Listen(listen, options =>
+            {
+                bound = options;
+                ClusterPort.Listen(options, identity, context.Time, logger);
+            });
+        });
+        ClusterCall.UsePipeline(application);
+        map(application);
+        try
+        {
+            await application.StartAsync();
+        }
+        catch (Exception exception) when (exception is IOException or SocketException)
+        {
+            await application.DisposeAsync();
+            throw new IOException($"cannot listen on {listen}: {exception.Message} Choose another address with "
+                + "--listen-addr, or stop the process that uses this address.", exception);
+        }
+        return new ClusterServer(application) { EndPoint = bound!.IPEndPoint! };
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        using var limit = new CancellationTokenSource(StopLimit);
+        await _application.StopAsync(limit.Token);
+        await _application.DisposeAsync();
+    }
+}

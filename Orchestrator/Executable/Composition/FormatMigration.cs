@@ -1,0 +1,35 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>What a cluster gets with a higher level, since a new one has it from its beginning. Pure.</summary>
+internal static class FormatMigration
+{
+    /// <param name="network">id of the one that every cluster with networks has</param>
+    public static Transaction To(int level, StateSnapshot state, NetworkId network, DateTimeOffset now)
+    {
+        var (cluster, changes) = (state.Cluster!, new List<Change>());
+        if (Reaches(Formats.Networks))
+        {
+            var ingress = IngressNetwork.New(state, cluster, network, now);
+            cluster = ingress.Cluster;
+            changes.Add(Change.Create(ingress.Network));
+        }
+        if (Reaches(Formats.Volumes))
+        {
+            // Tasks of earlier versions left their volumes when a node was lost, and users may rely on that.
+            var labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "true")
+                .SetItems(cluster.Spec.Labels);
+            cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
+            changes.AddRange(VolumeAdoption.Of(state, now));
+        }
+        if (!ReferenceEquals(cluster, state.Cluster))
+            changes.Insert(0, Change.Update(cluster));
+        return new Transaction { Format = level, Changes = [.. changes] };
+
+        bool Reaches(int format) => state.Level < format && level >= format;
+    }
+}

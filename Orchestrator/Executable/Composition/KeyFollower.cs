@@ -1,0 +1,82 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Raft;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>On every manager: applies changes of the cluster's unlock key and CA to this host's disk.</summary>
+/// <remarks>Create it before the log's loop runs, while the store holds only the snapshot.</remarks>
+internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskSeal seal, ILogger logger)
+{
+    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
+
+    /// <summary>The trusted CAs in this manager's snapshot.</summary>
+    private volatile string[] _roots = store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
+
+    /// <summary>Whether this manager would know exactly these CAs after a restart without a quorum.</summary>
+    public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_roots);
+
+    /// <summary>Until cancelled.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        await foreach (var _ in store.WatchAsync(0, ct))
+            for (var failures = 1; !await TryFollowAsync(ct); failures++)
+                await Task.Delay(Retry.Delay(failures, 0), node.Time, ct);
+    }
+
+    private async Task<bool> TryFollowAsync(CancellationToken ct)
+    {
+        if (store.Current.Cluster is not { } cluster)
+            return true;
+        try
+        {
+            if (!seal.IsAt(cluster.UnlockKey))
+            {
+                // A manager that replays its log passes through keys that were replaced since.
+                await node.ReadBarrierAsync(ct);
+                seal.Follow(() => store.Current.Cluster!.UnlockKey);
+                LogFollowed(logger, store.Current.Cluster!.Spec.AutoLock ? "on" : "off");
+            }
+            if (seal.NeedsNewLogKey)
+            {
+                await ReplaceLogKeyAsync(ct);
+                seal.LogKeyReplaced();
+                LogSealed(logger);
+            }
+            if (CaRotations.RootsOf(cluster) is var roots && !HasStored(roots))
+            {
+                // The new snapshots let this manager serve catch-ups without a quorum, and drop a replaced CA key.
+                if (!cluster.Successions.IsEmpty)
+                    await ReplaceLogKeyAsync(ct);
+                _roots = [.. roots];
+            }
+            return true;
+        }
+        catch (ProposalException)
+        {
+            return false; // no leader yet
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            LogFailed(logger, e.Message);
+            return false;
+        }
+    }
+
+    private async Task ReplaceLogKeyAsync(CancellationToken ct)
+    {
+        // The first call may only complete a replacement that began earlier.
+        await node.RotateKeyAsync(ct);
+        await node.RotateKeyAsync(ct);
+    }
+
+    [LoggerMessage(LogLevel.Information, "this manager has applied the cluster's unlock key; autolock is {State}")]
+    private static partial void LogFollowed(ILogger logger, string state);
+
+    [LoggerMessage(LogLevel.Information, "autolock: no key from before autolock can decrypt the Raft log any more")]
+    private static partial void LogSealed(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "cannot apply the cluster's unlock key to this disk, retrying: {Error}")]
+    private static partial void LogFailed(ILogger logger, string error);
+}

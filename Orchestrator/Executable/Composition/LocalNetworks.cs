@@ -1,0 +1,164 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>Asks this host's Docker engine about networks of its own.</summary>
+internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : ILocalNetworks, IDisposable
+{
+    private const string Local = "local";
+
+    /// <summary>An engine that hangs makes no list of networks wait for long.</summary>
+    public static readonly TimeSpan ListLimit = TimeSpan.FromSeconds(3);
+
+    /// <summary>Beyond that limit: a driver has something to do for it.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>For the first network the router and the driver have to start.</summary>
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan WaitPoll = TimeSpan.FromMilliseconds(50);
+
+    public async Task<bool> WaitForAsync(NetworkId network, TimeProvider time, CancellationToken ct)
+    {
+        var wanted = new Engine.NetworksListParameters
+        {
+            Filters = Filters.Of(("label", [$"{LabelNames.NetworkId}={network.Value}"])),
+        };
+        try
+        {
+            for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < WaitLimit;)
+            {
+                await Task.Delay(WaitPoll, time, ct);
+                if (await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(wanted, token), ct)
+                    is [_, ..])
+                    return true;
+            }
+        }
+        catch (RuntimeException)
+        {
+            // The caller warns its user.
+        }
+        return false;
+    }
+
+    public async Task<IReadOnlyList<NetworkDto>> ListAsync(CancellationToken ct)
+    {
+        try
+        {
+            var all = await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
+            return [.. all.Where(IsOwn).Select(Write)];
+        }
+        catch (RuntimeException e)
+        {
+            LogNotListed(e.Message);
+            return [];
+        }
+    }
+
+    public Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct) =>
+        AskAsync(async (docker, token) =>
+        {
+            var made = await docker.Networks.CreateNetworkAsync(Read(network), token);
+            return new NetworkCreateResponseDto { Id = made.ID, Warning = made.Warning ?? "" };
+        }, ct);
+
+    public Task RemoveAsync(string id, CancellationToken ct) => AskAsync(async (docker, token) =>
+    {
+        await docker.Networks.DeleteNetworkAsync(id, token);
+        return true;
+    }, ct);
+
+    public void Dispose() => engine.Dispose();
+
+    private async Task<T> AskAsync<T>(
+        Func<Docker.DotNet.IDockerClient, CancellationToken, Task<T>> question, CancellationToken ct)
+    {
+        try
+        {
+            return await engine.AskAsync(question, Patience, ct);
+        }
+        catch (RuntimeException e)
+        {
+            throw e.Status() is { } status
+                ? new ApiException((int)status, e.Message)
+                : ApiException.Unavailable(e.Message);
+        }
+    }
+
+    /// <summary>Neither one that every engine has, nor one that stands for a network of a cluster.</summary>
+    private static bool IsOwn(Engine.NetworkResponse network) => network.Scope == Local
+        && !NodeNetworks.Has(network.Name)
+        && network.Labels?.ContainsKey(LabelNames.ClusterId) != true;
+
+    private static NetworkDto Write(Engine.NetworkResponse network) => new()
+    {
+        Name = network.Name,
+        Id = network.ID,
+        Created = new DateTimeOffset(DateTime.SpecifyKind(network.Created, DateTimeKind.Utc)),
+        Scope = network.Scope,
+        Driver = network.Driver,
+        EnableIpv4 = true,
+        EnableIpv6 = network.EnableIPv6,
+        Ipam = new IpamDto
+        {
+            Driver = network.IPAM?.Driver,
+            Options = network.IPAM?.Options?.ToDictionary(),
+            Config = [.. (network.IPAM?.Config ?? []).Select(Write)],
+        },
+        Internal = network.Internal,
+        Attachable = network.Attachable,
+        ConfigFrom = new ConfigFromDto { Network = network.ConfigFrom?.Network ?? "" },
+        ConfigOnly = network.ConfigOnly,
+        Containers = ImmutableDictionary<string, NetworkContainerDto>.Empty,
+        Options = network.Options?.ToDictionary(),
+        Labels = network.Labels?.ToDictionary(),
+    };
+
+    private static IpamPoolDto Write(Engine.IPAMConfig pool) => new()
+    {
+        Subnet = pool.Subnet,
+        IpRange = pool.IPRange,
+        Gateway = pool.Gateway,
+        AuxiliaryAddresses = pool.AuxAddress?.ToDictionary(),
+    };
+
+    private static Engine.NetworksCreateParameters Read(NetworkCreateDto network) => new()
+    {
+        Name = network.Name ?? "",
+        Driver = network.Driver ?? "",
+        Scope = network.Scope ?? "",
+        EnableIPv4 = network.EnableIpv4,
+        EnableIPv6 = network.EnableIpv6,
+        IPAM = network.Ipam is not { } ipam ? null : new Engine.IPAM
+        {
+            Driver = ipam.Driver ?? "",
+            Options = ipam.Options?.ToDictionary(),
+            Config = [.. (ipam.Config ?? []).Select(Read)],
+        },
+        Internal = network.Internal,
+        Attachable = network.Attachable,
+        ConfigOnly = network.ConfigOnly,
+        ConfigFrom = network.ConfigFrom?.Network is { Length: > 0 } other
+            ? new Engine.ConfigReference { Network = other } : null,
+        Options = network.Options?.ToDictionary(),
+        Labels = network.Labels?.ToDictionary(),
+    };
+
+    private static Engine.IPAMConfig Read(IpamPoolDto pool) => new()
+    {
+        Subnet = pool.Subnet,
+        IPRange = pool.IpRange,
+        Gateway = pool.Gateway,
+        AuxAddress = pool.AuxiliaryAddresses?.ToDictionary(),
+    };
+
+    [LoggerMessage(LogLevel.Warning, "The networks of this host's engine are omitted from the list: {Reason}")]
+    private partial void LogNotListed(string reason);
+}

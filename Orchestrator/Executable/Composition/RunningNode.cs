@@ -1,0 +1,196 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Plugins;
+using Orchestrator.Core.Security;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.NodeAgent;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Orchestrator.NodeAgent.Traffic;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>What makes this host a node.</summary>
+/// <param name="Manager">running already; null for a worker</param>
+internal sealed record RunningNodeContext(StoredNode State, LiveIdentity Identity, RunningManager? Manager);
+
+/// <summary>What a node tells its host.</summary>
+/// <param name="Removed">the managers took the node out of the cluster</param>
+/// <param name="SaveIdentity">there is another certificate: keep it</param>
+/// <param name="IdentityChanged">it is in use now</param>
+internal sealed record NodeEvents(Action Removed, Action<NodeIdentity> SaveIdentity, Action IdentityChanged);
+
+/// <summary>All that runs while this host is a node of a cluster. Stopping it stops no task.</summary>
+internal sealed class RunningNode : IAsyncDisposable
+{
+    private readonly LiveIdentity _identity;
+    private readonly LoopGroup _loops;
+    private readonly NodeNetwork _network;
+    private readonly IContainerRuntime _runtime;
+    private readonly Agent _agent;
+    private readonly PluginHost? _plugins;
+    private volatile StoredNode _state;
+    private volatile RunningManager? _manager;
+
+    private RunningNode(
+        RunningNodeContext node, HostContext context, NodeNetwork network, IContainerRuntime runtime, Agent agent)
+    {
+        (_state, _identity, _manager) = (node.State, node.Identity, node.Manager);
+        (_network, _runtime, _agent) = (network, runtime, agent);
+        _plugins = context.PluginHost;
+        _loops = new LoopGroup(context, context.Logging.For("Roles.RunningNode"));
+    }
+
+    public StoredNode State => _state;
+
+    public required TrafficMeter Traffic { get; init; }
+
+    public LiveIdentity Identity => _identity;
+
+    public Agent Agent => _agent;
+
+    /// <summary>Null while this node is a worker.</summary>
+    public RunningManager? Manager => _manager;
+
+    /// <summary><c>ip:port</c> of the managers that are known here.</summary>
+    public ImmutableArray<string> KnownManagers => _agent.Managers;
+
+    /// <summary>What to do about this node's part in the managers' group.</summary>
+    public RoleStep NextRoleStep() => new RoleDecision(
+        Identity.Current.Role, _agent.WantedRole, Manager is not null, Manager is { Role.WasRemoved: true }).Next();
+
+    /// <summary>As the runtime last described itself.</summary>
+    public NodeDescription Description => _agent.Description;
+
+    public LocalNodeStatus Status => new()
+    {
+        Role = Manager is null ? LocalNodeRole.Worker : LocalNodeRole.Manager,
+        NodeId = new NodeId(State.NodeId),
+        ClusterId = new ClusterId(State.ClusterId),
+        Address = State.AdvertiseAddress.Length > 0 ? AddressOf(State.AdvertiseAddress) : SourceAddress ?? "",
+        Managers = Manager is null
+            ? [.. KnownManagers.Select(address => new RemoteManager(null, address))]
+            : [new RemoteManager(new NodeId(State.NodeId), State.AdvertiseAddress)],
+    };
+
+    public static RunningNode Start(RunningNodeContext node, HostContext context, NodeEvents events)
+    {
+        var network = NetworkOf(node.State, context);
+        var runtime = RuntimeFactory.Create(
+            node.State.Runtime, new ClusterId(node.State.ClusterId), context, network);
+        RunningNode? membership = null;
+        var options = new AgentOptions
+        {
+            DataDirectory = DataPaths.Create(new DataPaths(context.Options.DataDirectory).Agent),
+            MemoryDirectory = HostMemory.Find(context.Options.DataDirectory),
+            Hostname = context.Options.Hostname,
+            FormerNodeIds = NodeIdHistory.Record(context.Options.DataDirectory, node.State.NodeId),
+            EngineLabels = context.Options.EngineLabels,
+            Reserved = context.Options.Reserve,
+            GenericResources = context.Options.GenericResources,
+            AllowedHostAccess = context.Options.AllowedHostAccess,
+            MinFreeDisk = context.Options.MinFreeDisk,
+            MinFreeMemory = context.Options.MinFreeMemory,
+            ImageGcFreeDisk = context.Options.ImageGcFreeDisk,
+            DaemonVersion = HostDescription.Version,
+            Managers = node.Manager is { } manager ? [manager.LocalAddress] : [.. node.State.Managers],
+            HeardManagers = [.. node.Manager?.Role.Others ?? [], .. node.State.Managers],
+            GuestSocket = Path.Combine(new DataPaths(context.Options.DataDirectory).Networks, HelperOptions.GuestFile),
+            NodeRemoved = events.Removed,
+            Seal = context.Seal,
+            MayTrust = roots => membership?.Manager?.Role.Keys.HasStored(roots) ?? true,
+            SaveIdentity = events.SaveIdentity,
+            IdentityChanged = events.IdentityChanged,
+        };
+        var paths = new NodeNetworkSettings(context.Options.DataDirectory, Binary: "", DataAddress: "");
+        var traffic = new TrafficMeter(paths.ProxyDirectory, context.Time);
+        var agent = new Agent(new AgentContext(options, runtime, node.Identity, context.Time)
+        {
+            Loggers = context.Logging,
+            Network = network,
+            Audit = context.Audit,
+            PluginHost = context.PluginHost,
+            Traffic = traffic,
+            AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
+            Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
+        });
+        membership = new RunningNode(node, context, network, runtime, agent) { Traffic = traffic };
+        membership._loops.Start("networks", network.RunAsync);
+        membership._loops.Start("agent", agent.RunAsync);
+        return membership;
+    }
+
+    /// <summary>The cluster's networks as this host has them.</summary>
+    public static NodeNetwork NetworkOf(StoredNode state, HostContext context)
+    {
+        var settings = new NodeNetworkSettings(
+            context.Options.DataDirectory, Environment.ProcessPath!, state.DataAddress)
+        {
+            ReadSecret = context.Seal.ReadFile, WriteSecret = context.Seal.WriteFile,
+        };
+        return new NodeNetwork(
+            state.Runtime == RuntimeFactory.Process
+                ? settings with { Plugin = "" }
+                : settings with { EngineBootTime = TimeSpan.FromMinutes(2) },
+            context.Time,
+            context.Logging);
+    }
+
+    /// <summary>Nothing of the cluster's networks stays on this host: it leaves, and its tasks are gone.</summary>
+    /// <exception cref="NetworkException">something is left</exception>
+    /// <exception cref="RuntimeException">the runtime does not answer</exception>
+    public async Task LeaveNetworksAsync(CancellationToken ct)
+    {
+        try
+        {
+            await _runtime.KeepNetworksAsync([], ct);
+        }
+        finally
+        {
+            await _network.RemoveAsync(ct);
+        }
+    }
+
+    /// <inheritdoc cref="Agent.ReadUseAsync"/>
+    public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => _agent.ReadUseAsync(ct);
+
+    public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
+
+    /// <inheritdoc cref="NodeNetwork.ExamineAsync"/>
+    public Task<NetworkFacts?> ExamineNetworksAsync(CancellationToken ct) => _network.ExamineAsync(ct);
+
+    /// <summary>Stops this node's tasks for good, because it leaves.</summary>
+    /// <exception cref="RuntimeException">the runtime does not answer</exception>
+    public Task StopTasksAsync(CancellationToken ct) => _agent.StopAllTasksAsync(ct);
+
+    /// <summary>The node stays after all, and its tasks come back.</summary>
+    public void ResumeSessions() => _agent.ResumeSessions();
+
+    /// <summary>The node is a manager from now on, or a worker again; the agent goes on.</summary>
+    /// <param name="manager">belongs to the membership now; the one before is the caller's again</param>
+    public void Become(StoredNode state, RunningManager? manager) => (_state, _manager) = (state, manager);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _loops.DisposeAsync();
+        _plugins?.Assign([]);
+        _agent.Dispose();
+        Traffic.Dispose();
+        await _runtime.DisposeAsync();
+        _network.Dispose();
+        if (Manager is { } manager)
+            await manager.DisposeAsync();
+    }
+
+    /// <summary>Of a worker that joined without an address: the one from which it reaches a manager.</summary>
+    private string? SourceAddress => field ??= KnownManagers.Select(AddressChoice.SourceTowards)
+        .FirstOrDefault(address => address is not null);
+
+    private static string AddressOf(string endPoint) =>
+        IPEndPoint.TryParse(endPoint, out var parsed) ? parsed.Address.ToString() : "";
+}

@@ -1,0 +1,90 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Orchestrator.NodeAgent.Runtime.Processes;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>Which runtime starts this host's tasks.</summary>
+internal static partial class RuntimeFactory
+{
+    public const string Docker = "docker";
+    public const string Process = "process";
+
+    /// <summary>
+    /// Decides once, when the host becomes a node: a later start must find the same tasks again, also when the engine
+    /// comes up after the daemon.
+    /// </summary>
+    /// <exception cref="RuntimeException">Docker was asked for and no engine answers</exception>
+    public static async Task<string> ChooseAsync(HostContext context, CancellationToken ct)
+    {
+        if (context.Options.Runtime == RuntimeChoice.Process)
+            return Process;
+        var probe = await DockerProbe.CheckAsync(EngineOf(context), context.Time, ct);
+        if (probe.Usable)
+            return Docker;
+        if (context.Options.Runtime != RuntimeChoice.Auto)
+            throw new RuntimeException(RuntimeFailure.Unavailable, probe.Reason);
+        LogNoEngine(context.Logging.CreateLogger(nameof(RuntimeFactory)), probe.Reason);
+        return Process;
+    }
+
+    public static IContainerRuntime Create(
+        string kind, ClusterId cluster, HostContext context, INodeNetwork network)
+    {
+        var logger = context.Logging.For($"Runtime.{kind}");
+        if (kind == Docker)
+        {
+            var client = new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time);
+            var ledger = Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, "images.json");
+            return new DockerRuntime(
+                client, cluster, context.Time, logger, new ImageStore(client, ledger, context.Time, logger));
+        }
+        var options = new ProcessRuntimeOptions(context.Options.DataDirectory, cluster, Environment.ProcessPath!)
+        {
+            JoinNetworks = (task, pid, attachments, ct) => JoinAsync(network, task, pid, attachments, ct),
+        };
+        return new ProcessRuntime(options, context.Time, logger);
+    }
+
+    /// <summary>Of the host's engine, whether there is one or not.</summary>
+    public static LocalNetworks NetworksOf(HostContext context) => new(
+        new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time)
+        {
+            AnswerTimeout = LocalNetworks.ListLimit,
+        },
+        context.Logging.For("Roles.LocalNetworks"));
+
+    public static TaskSockets SocketsOf(HostContext context) =>
+        new(context.Options.SocketPath, context.Options.DockerSocket);
+
+    /// <inheritdoc cref="SocketMounts.RenewAsync"/>
+    public static async Task RenewSocketMountsAsync(HostContext context, CancellationToken ct)
+    {
+        using var client = new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time);
+        var logger = context.Logging.For("Runtime.Docker.SocketMounts");
+        await new SocketMounts(client, SocketsOf(context), context.Time, logger).RenewAsync(ct);
+    }
+
+    private static async Task JoinAsync(
+        INodeNetwork network, TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct)
+    {
+        try
+        {
+            await network.JoinAsync(task, pid, attachments, ct);
+        }
+        catch (NetworkException e)
+        {
+            throw new RuntimeException(RuntimeFailure.NotYet, $"network: {e.Message}", e);
+        }
+    }
+
+    private static string EngineOf(HostContext context) => $"unix://{context.Options.DockerSocket}";
+
+    [LoggerMessage(LogLevel.Information, "Tasks run as plain processes on this host: {Reason}")]
+    private static partial void LogNoEngine(ILogger log, string reason);
+}

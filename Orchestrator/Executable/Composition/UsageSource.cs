@@ -1,0 +1,14 @@
+using Orchestrator.Control.Usage;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Sessions;
+using Orchestrator.Manager.Usage;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>Gives the API the leader's usage snapshot.</summary>
+/// <param name="leading">null unless this manager is the leader</param>
+internal sealed class UsageSource(Func<Dispatcher?> leading, UsageRelay relay) : IUsageSource
+{
+    public Task<UsageSnapshot> ReadAsync(CancellationToken ct) =>
+        leading() is { } dispatcher ? Task.FromResult(dispatcher.Usage) : relay.ReadAsync(ct);
+}

@@ -1,0 +1,237 @@
+using System.Net;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Discovery;
+using Orchestrator.Raft;
+
+namespace Orchestrator.Executable.Configuration;
+
+public enum RuntimeChoice
+{
+    /// <summary>Docker when its engine answers at the start, else processes.</summary>
+    Auto,
+    Docker,
+    Process,
+}
+
+public enum LogFormat
+{
+    Text,
+    Json,
+}
+
+/// <summary>How this host's daemon runs. Nothing here is about the cluster: that comes with init and join.</summary>
+public sealed record DaemonOptions
+{
+    public const string DefaultConfigurationFile = "/etc/swarmnet/swarmnet.json";
+
+    /// <summary>Every setting's name, as flag, in the environment and in the file.</summary>
+    public static ImmutableArray<string> Names { get; } =
+    [
+        "data-dir", "plugin-dir",
+        "socket", "hosts", "metrics-addr", "hook-addr", "ui-addr", "ui-url", "tls-cert", "tls-key",
+        "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
+        "generic-resources", "insecure-registries", "log-level", "log-format",
+        "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
+        "allow-host-access", "min-free-memory",
+        "discovery", "discovery-opts", "join-token-file",
+    ];
+
+    public string DataDirectory { get; init; } = "/var/lib/swarmnet";
+
+    public string PluginDirectory { get; init; } = "/etc/swarmnet/plugins";
+
+    public string SocketPath { get; init; } = "/run/swarmnet/swarmnet.sock";
+
+    /// <summary>Loopback addresses on which the API is served too.</summary>
+    public ImmutableArray<IPEndPoint> TcpHosts { get; init; } = [];
+
+    /// <summary>Addresses on which the API is served over TLS, with authentication.</summary>
+    public ImmutableArray<IPEndPoint> TlsHosts { get; init; } = [];
+
+    /// <summary>Where metrics are served, and nothing else; null: on the API's own socket only.</summary>
+    public IPEndPoint? MetricsAddress { get; init; }
+
+    /// <summary>Where the page is served; null: on the usual port of the loopback, if it is free.</summary>
+    public IPEndPoint? PageAddress { get; init; }
+
+    public bool ServesPage { get; init; } = true;
+
+    /// <summary>What browsers call the page, where a proxy stands before it; null: by its address.</summary>
+    public Uri? PageUrl { get; init; }
+
+    /// <summary>PEM file for programs that do not know the cluster's own CA; null: one is made.</summary>
+    public string? TlsCertificate { get; init; }
+
+    public string? TlsKey { get; init; }
+
+    /// <summary>Where a manager takes the calls of services' hooks, and nothing else; null: nowhere.</summary>
+    public IPEndPoint? HookAddress { get; init; }
+
+    /// <summary>Where managers listen for the cluster.</summary>
+    public IPEndPoint Listen { get; init; } = new(IPAddress.Any, Defaults.ClusterPort);
+
+    /// <summary>
+    /// Under what address the cluster knows this host: IP, IP:PORT or a network interface. Empty: as init and join say.
+    /// </summary>
+    public string Advertise { get; init; } = "";
+
+    /// <summary>Where the managers are found; null if discovery is not used.</summary>
+    public DiscoverySettings? Discovery { get; init; }
+
+    /// <summary>The file with the token for an unattended join. It may not exist yet.</summary>
+    public string? JoinTokenFile { get; init; }
+
+    public string Hostname { get; init; } = "";
+
+    public RuntimeChoice Runtime { get; init; }
+
+    /// <summary>Path of the Docker engine's socket.</summary>
+    public string DockerSocket { get; init; } = "/var/run/docker.sock";
+
+    public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
+
+    /// <summary>CPU and memory that tasks do not get: for the host itself.</summary>
+    public NodeResources Reserve { get; init; } = new();
+
+    /// <summary>What this host has beside CPU and memory, and beside what a Docker engine says.</summary>
+    public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
+
+    /// <summary>See <see cref="NodeAllowances"/>.</summary>
+    public AgentAbilities AllowedHostAccess { get; init; }
+
+    /// <summary>With less free disk space, the node takes no new tasks.</summary>
+    public FreeSpaceThreshold MinFreeDisk { get; init; } = new(Percent: 5, Bytes: 1L << 30);
+
+    /// <summary>With less available memory, the node is under memory pressure.</summary>
+    public FreeSpaceThreshold MinFreeMemory { get; init; } = new(Percent: 3, Bytes: 512L << 20);
+
+    /// <summary>With less free disk space, unneeded images are removed.</summary>
+    public FreeSpaceThreshold ImageGcFreeDisk { get; init; } = new(Percent: 15, Bytes: 10L << 30);
+
+    /// <summary>That a manager asks without TLS what a tag means; engines have a setting of their own.</summary>
+    public InsecureRegistries InsecureRegistries { get; init; } = new();
+
+    /// <summary>As <see cref="LogLevels"/> reads it.</summary>
+    public string LogLevel { get; init; } = LogLevels.Usual;
+
+    public LogFormat LogFormat { get; init; }
+
+    /// <inheritdoc cref="RaftNodeOptions.Heartbeat"/>
+    public TimeSpan RaftHeartbeat { get; init; } = RaftNodeOptions.DefaultHeartbeat;
+
+    /// <inheritdoc cref="RaftNodeOptions.Election"/>
+    public TimeSpan RaftElection { get; init; } = RaftNodeOptions.DefaultElection;
+
+    /// <summary>
+    /// Changes after which a manager's log is replaced by a snapshot; a tenth of them stays for managers that lag.
+    /// Null: the cluster's snapshot interval applies.
+    /// </summary>
+    public int? RaftSnapshotEntries { get; init; }
+
+    /// <param name="machineName">the host's own name, when none is set</param>
+    /// <exception cref="OptionException">a value cannot be used</exception>
+    public static DaemonOptions From(OptionSources sources, string machineName)
+    {
+        var defaults = new DaemonOptions();
+        var hosts = Many(sources, "hosts", OptionValues.ApiHost).ToArray();
+        var options = new DaemonOptions
+        {
+            DataDirectory = Path.GetFullPath(One(sources, "data-dir") ?? defaults.DataDirectory),
+            PluginDirectory = Path.GetFullPath(One(sources, "plugin-dir") ?? defaults.PluginDirectory),
+            SocketPath = Path.GetFullPath(OptionValues.UnixPath(One(sources, "socket") ?? defaults.SocketPath)),
+            TcpHosts = [.. hosts.Where(host => !host.IsTls).Select(host => host.Address)],
+            TlsHosts = [.. hosts.Where(host => host.IsTls).Select(host => host.Address)],
+            MetricsAddress = Parse(sources, "metrics-addr", OptionValues.MetricsEndPoint),
+            ServesPage = One(sources, "ui-addr") != OptionValues.Nowhere,
+            PageAddress = Parse(sources, "ui-addr", OptionValues.PageEndPoint),
+            PageUrl = Parse(sources, "ui-url", OptionValues.WebAddress),
+            TlsCertificate = One(sources, "tls-cert"),
+            TlsKey = One(sources, "tls-key"),
+            HookAddress = Parse(sources, "hook-addr", OptionValues.HookEndPoint),
+            Listen = Parse(sources, "listen-addr", OptionValues.EndPoint) ?? defaults.Listen,
+            Advertise = One(sources, "advertise-addr") ?? defaults.Advertise,
+            Discovery = DiscoveryOptions.Read(sources),
+            JoinTokenFile = DiscoveryOptions.ReadTokenFile(sources),
+            Hostname = Parse(sources, "hostname", OptionValues.Hostname) ?? machineName,
+            Runtime = Parse(sources, "runtime", text => (RuntimeChoice?)OptionValues.OneOf<RuntimeChoice>(text))
+                ?? defaults.Runtime,
+            DockerSocket = Parse(sources, "docker-host", OptionValues.DockerSocket) ?? defaults.DockerSocket,
+            EngineLabels = StringMap.Empty.SetItems(Many(sources, "engine-labels", OptionValues.Label)),
+            Reserve = ResourceOptions.Sum(Many(sources, "reserve", ResourceOptions.Reserve)),
+            GenericResources =
+                ResourceOptions.Checked(Many(sources, "generic-resources", ResourceOptions.Generic)),
+            AllowedHostAccess = Many(sources, "allow-host-access", NodeAllowances.Parse)
+                .Aggregate(AgentAbilities.None, (all, one) => all | one),
+            MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
+            MinFreeMemory = Threshold(sources, "min-free-memory") ?? defaults.MinFreeMemory,
+            ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,
+            InsecureRegistries = new([.. Many(sources, "insecure-registries", OptionValues.InsecureRegistry)]),
+            LogLevel = Parse(sources, "log-level", text => new LogLevels(text).ToString()) ?? defaults.LogLevel,
+            LogFormat = Parse(sources, "log-format", text => (LogFormat?)OptionValues.OneOf<LogFormat>(text))
+                ?? defaults.LogFormat,
+            RaftHeartbeat = Parse(sources, "raft-heartbeat", OptionValues.Duration) ?? defaults.RaftHeartbeat,
+            RaftElection = Parse(sources, "raft-election", OptionValues.Duration) ?? defaults.RaftElection,
+            RaftSnapshotEntries = Parse(sources, "raft-snapshot-entries", OptionValues.SnapshotEntries),
+        };
+        options.CheckRaft();
+        if (options.TlsCertificate is null != options.TlsKey is null)
+            throw new OptionException("--tls-cert and --tls-key must be set together");
+        return options;
+    }
+
+    /// <summary>The log of a manager on this host.</summary>
+    internal RaftNodeOptions RaftOf(string directory, NodeId node, string address) => new()
+    {
+        Directory = directory,
+        Node = node.Value,
+        Address = address,
+        Heartbeat = RaftHeartbeat,
+        Election = RaftElection,
+        SnapshotEntries = RaftSnapshotEntries ?? RaftNodeOptions.DefaultSnapshotEntries,
+        KeptEntries = (RaftSnapshotEntries ?? RaftNodeOptions.DefaultSnapshotEntries) / 10,
+    };
+
+    /// <summary>The two settings must fit together, also on a host that is not a manager yet.</summary>
+    private void CheckRaft()
+    {
+        try
+        {
+            RaftOf(DataDirectory, new NodeId("node"), address: "").Validate();
+        }
+        catch (ArgumentException exception)
+        {
+            throw new OptionException($"--raft-heartbeat, --raft-election: {exception.Message}");
+        }
+    }
+
+    private static FreeSpaceThreshold? Threshold(OptionSources sources, string name) =>
+        Parse(sources, name, text => (FreeSpaceThreshold?)FreeSpaceThreshold.Parse(text));
+
+    private static string? One(OptionSources sources, string name) => Parse(sources, name, text => text);
+
+    private static T? Parse<T>(OptionSources sources, string name, Func<string, T?> parse)
+    {
+        if (sources.Find(name) is not { } setting)
+            return default;
+        if (setting.Values is not [var value])
+            throw new OptionException($"{setting.Source}: expected one value, got {setting.Values.Length}");
+        return Checked(setting, value, parse);
+    }
+
+    private static IEnumerable<T> Many<T>(OptionSources sources, string name, Func<string, T> parse) =>
+        sources.Find(name) is { } setting ? setting.Values.Select(value => Checked(setting, value, parse)) : [];
+
+    private static T Checked<T>(Setting setting, string value, Func<string, T> parse)
+    {
+        try
+        {
+            return parse(value);
+        }
+        catch (FormatException exception)
+        {
+            throw new OptionException($"{setting.Source}: '{value}': {exception.Message}");
+        }
+    }
+}

@@ -1,0 +1,31 @@
+using System.Text;
+
+namespace Orchestrator.Executable.Configuration;
+
+/// <summary>
+/// The node ids that this host has had. The file outlives a membership, and so distinguishes a host that joins again
+/// from a reinstalled one with the same name.
+/// </summary>
+internal static class NodeIdHistory
+{
+    private const int MaxFormerIds = 8;
+
+    /// <returns>the former ids, newest first</returns>
+    public static ImmutableArray<string> Record(string dataDirectory, string id)
+    {
+        var path = Path.Combine(dataDirectory, "node-ids");
+        ImmutableArray<string> former = [];
+        try
+        {
+            var stored = File.Exists(path) ? File.ReadAllLines(path) : [];
+            former = [.. stored.Where(other => other != id).Take(MaxFormerIds)];
+            if (!stored.Contains(id))
+                DurableFile.Replace(path, Encoding.UTF8.GetBytes(string.Join('\n', former.Prepend(id))));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The node must start on a full disk too. The next start records the id.
+        }
+        return former;
+    }
+}

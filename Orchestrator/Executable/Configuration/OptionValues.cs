@@ -1,0 +1,119 @@
+using System.Globalization;
+using System.Net;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Executable.Configuration;
+
+/// <summary>
+/// How each kind of setting is written. A <see cref="FormatException"/> says what is wrong with a value.
+/// </summary>
+internal static class OptionValues
+{
+    private const string UnixScheme = "unix://";
+    private const int LongestUnixPath = 107;
+    private const int MetricsPort = 9323;
+    private const int HookPort = 9324;
+
+    /// <summary>Instead of an address.</summary>
+    public const string Nowhere = "none";
+
+    private const int LongestHostname = 253;
+    private const int FewestSnapshotEntries = 100;
+    private const int MostSnapshotEntries = 1_000_000;
+
+    public static string UnixPath(string text)
+    {
+        var path = text.StartsWith(UnixScheme, StringComparison.Ordinal) ? text[UnixScheme.Length..] : text;
+        if (path.Length is 0 or > LongestUnixPath)
+            throw new FormatException($"a Unix socket path must have 1 to {LongestUnixPath} characters");
+        return path;
+    }
+
+    public static string DockerSocket(string text)
+    {
+        if (text.Contains("://", StringComparison.Ordinal) && !text.StartsWith(UnixScheme, StringComparison.Ordinal))
+            throw new FormatException(
+                "the engine must run on this host: specify its socket, such as unix:///var/run/docker.sock");
+        return UnixPath(text);
+    }
+
+    /// <summary>Only <c>tcp://</c> on a loopback address is unencrypted. Port 0 lets the system pick one.</summary>
+    public static (IPEndPoint Address, bool IsTls) ApiHost(string text)
+    {
+        if (text.Split("://", 2) is not [("tcp" or "tls") and var scheme, var address])
+            throw new FormatException(
+                "expected tcp://ADDRESS:PORT or tls://ADDRESS:PORT (the unix socket is --socket)");
+        var endPoint = EndPoint(address, Defaults.ApiPort);
+        var isPlain = scheme == "tcp" && IPAddress.IsLoopback(endPoint.Address);
+        return isPlain ? (EndPoint(address), false) : (endPoint, true);
+    }
+
+    /// <summary><c>IP</c> or <c>IP:PORT</c>; the cluster's port when none is given.</summary>
+    public static IPEndPoint EndPoint(string text) => EndPoint(text, Defaults.ClusterPort);
+
+    /// <summary>As <see cref="EndPoint(string)"/>, with the port that is usual for Docker's metrics.</summary>
+    public static IPEndPoint MetricsEndPoint(string text) => EndPoint(text, MetricsPort);
+
+    /// <summary>As <see cref="EndPoint(string)"/>, with the page's port; null for <see cref="Nowhere"/>.</summary>
+    public static IPEndPoint? PageEndPoint(string text) => text == Nowhere ? null
+        : IPEndPoint.TryParse(text, out _) ? EndPoint(text, Defaults.PagePort)
+        : throw new FormatException($"expected an IP address, IP:PORT, or {Nowhere}");
+
+    /// <summary><c>https://swarm.example.com/</c>; always ends with a slash.</summary>
+    public static Uri WebAddress(string text) =>
+        Uri.TryCreate(text.EndsWith('/') ? text : text + "/", UriKind.Absolute, out var address)
+            && address.Scheme is "http" or "https" && address is { Query: "", Fragment: "", UserInfo: "" }
+            ? address
+            : throw new FormatException("expected an HTTP or HTTPS URL, such as https://swarm.example.com");
+
+    /// <summary>As <see cref="EndPoint(string)"/>, with a port of its own.</summary>
+    public static IPEndPoint HookEndPoint(string text) => EndPoint(text, HookPort);
+
+    private static IPEndPoint EndPoint(string text, int usualPort)
+    {
+        if (!IPEndPoint.TryParse(text, out var endPoint))
+            throw new FormatException("expected an IP address, or IP:PORT");
+        var hasPort = text.EndsWith($":{endPoint.Port}", StringComparison.Ordinal)
+            && !(endPoint.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6 && !text.StartsWith('['));
+        return hasPort ? endPoint : new IPEndPoint(endPoint.Address, usualPort);
+    }
+
+    public static string Hostname(string text) =>
+        text.Length is > 0 and <= LongestHostname
+            && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_')
+            ? text
+            : throw new FormatException(
+                $"a hostname must consist of 1 to {LongestHostname} letters, digits, '-', '.' and '_'");
+
+    public static KeyValuePair<string, string> Label(string text)
+    {
+        var at = text.IndexOf('=', StringComparison.Ordinal);
+        if (at <= 0)
+            throw new FormatException("expected NAME=VALUE");
+        if (text[..at].Any(char.IsControl) || text.AsSpan().IndexOfAny(LabelText.Forbidden) >= 0)
+            throw new FormatException("a label must not contain control characters");
+        return new(text[..at], text[(at + 1)..]);
+    }
+
+    public static string InsecureRegistry(string text) =>
+        InsecureRegistries.IsNetwork(text) || ImageName.IsRegistry(text)
+            ? text
+            : throw new FormatException("expected HOST, HOST:PORT or a network like 10.0.0.0/8");
+
+    /// <summary><c>100ms</c>, <c>1.5s</c>.</summary>
+    public static TimeSpan? Duration(string text) =>
+        TimeSpan.FromMicroseconds(DurationSyntax.ParseNanoseconds(text) / 1000);
+
+    /// <summary>A snapshot costs as much as the whole state: not after every few changes, nor never.</summary>
+    public static int? SnapshotEntries(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var entries)
+            && entries is >= FewestSnapshotEntries and <= MostSnapshotEntries
+            ? entries
+            : throw new FormatException(
+                $"expected a whole number from {FewestSnapshotEntries} to {MostSnapshotEntries}");
+
+    public static T OneOf<T>(string text) where T : struct, Enum =>
+        Enum.TryParse<T>(text, ignoreCase: true, out var value) && !char.IsAsciiDigit(text[0])
+            ? value
+            : throw new FormatException($"expected one of {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}");
+}

@@ -1,0 +1,93 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Executable.Configuration;
+
+/// <summary>
+/// That this host belongs to a cluster, and how. Written last when it joins and removed first when it leaves.
+/// </summary>
+public sealed class StoredNode
+{
+    public const int CurrentFormat = 1;
+
+    public int Format { get; set; } = CurrentFormat;
+
+    public string NodeId { get; set; } = "";
+
+    public string ClusterId { get; set; } = "";
+
+    /// <summary>This host replicates the cluster's state.</summary>
+    public bool Manager { get; set; }
+
+    /// <summary><c>ip:port</c> a manager listens on.</summary>
+    public string ListenAddress { get; set; } = "";
+
+    /// <summary><c>ip:port</c> other nodes reach this one under.</summary>
+    public string AdvertiseAddress { get; set; } = "";
+
+    /// <summary>
+    /// IP address of this host for the traffic of networks; empty: the one that the managers see it under.
+    /// </summary>
+    public string DataAddress { get; set; } = "";
+
+    /// <summary><c>docker</c> or <c>process</c>: what started this host's tasks.</summary>
+    public string Runtime { get; set; } = "";
+
+    /// <summary>Managers known when this host joined, or became what it is, <c>ip:port</c>.</summary>
+    public IReadOnlyList<string> Managers { get; set; } = [];
+
+    public StoredNode Copy() => (StoredNode)MemberwiseClone();
+}
+
+[JsonSourceGenerationOptions(WriteIndented = true)]
+[JsonSerializable(typeof(StoredNode))]
+internal sealed partial class StoredNodeJson : JsonSerializerContext;
+
+/// <summary>Keeps <see cref="StoredNode"/> in the data directory, durably and all at once.</summary>
+public sealed class StoredNodeFile(string dataDirectory)
+{
+    private readonly string _path = Path.Combine(dataDirectory, "node.json");
+
+    /// <summary>The record of a membership that was ended on purpose. It prevents an unattended join.</summary>
+    public string FormerPath { get; } = Path.Combine(dataDirectory, "former-node.json");
+
+    /// <summary>Checks in the order of <see cref="Retire"/>, so a concurrent rename cannot hide both files.</summary>
+    public bool IsNewHost => !File.Exists(_path) && !File.Exists(FormerPath);
+
+    public bool HasLeft => !File.Exists(_path) && File.Exists(FormerPath);
+
+    /// <summary>null when this host belongs to no cluster.</summary>
+    /// <exception cref="OptionException">the file is damaged or newer than this version</exception>
+    public StoredNode? Load()
+    {
+        if (!File.Exists(_path))
+            return null;
+        StoredNode? state;
+        try
+        {
+            state = JsonSerializer.Deserialize(File.ReadAllBytes(_path), StoredNodeJson.Default.StoredNode);
+        }
+        catch (JsonException exception)
+        {
+            throw new OptionException($"{_path} is damaged ({exception.Message}): restore it from a backup, or remove "
+                + "the data directory and join the cluster again");
+        }
+        if (state is null || state.Format != StoredNode.CurrentFormat)
+            throw new OptionException($"{_path} has format {state?.Format}; this version supports only format "
+                + $"{StoredNode.CurrentFormat}: start the version that wrote it, or a newer one");
+        return state;
+    }
+
+    public void Save(StoredNode state) =>
+        DurableFile.Replace(_path, JsonSerializer.SerializeToUtf8Bytes(state, StoredNodeJson.Default.StoredNode));
+
+    public void Remove() => DurableFile.Remove(_path);
+
+    /// <summary>Removes the membership and records its end in one step, which also works on a full disk.</summary>
+    public void Retire()
+    {
+        if (File.Exists(_path))
+            File.Move(_path, FormerPath, overwrite: true);
+        DurableFile.FlushDirectory(dataDirectory);
+    }
+}

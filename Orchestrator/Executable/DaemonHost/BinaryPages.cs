@@ -1,0 +1,54 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Executable.DaemonHost;
+
+/// <summary>
+/// Unmaps the native binary's code and constants, most of which only the startup uses. The pages stay in the page
+/// cache, where the kernel reclaims them before mapped ones, and a minor fault maps those that are used again.
+/// </summary>
+internal static class BinaryPages
+{
+    private const int DontNeed = 4;
+
+    public static void Release()
+    {
+        // A JIT runtime changes the protection of its pages at any time.
+        if (RuntimeFeature.IsDynamicCodeSupported || Environment.ProcessPath is not { } binary)
+            return;
+        try
+        {
+            foreach (var (start, end) in Find(File.ReadLines("/proc/self/smaps"), binary))
+                _ = LibC.madvise(start, end - start, DontNeed);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Without /proc, the pages stay mapped.
+        }
+    }
+
+    /// <param name="smaps">lines of <c>/proc/PID/smaps</c></param>
+    /// <returns>
+    /// The read-only mappings of the binary that equal the file. The loader and the runtime write to some pages before
+    /// they protect them; those are anonymous or swapped, and unmapping would lose their content.
+    /// </returns>
+    internal static List<(nuint Start, nuint End)> Find(IEnumerable<string> smaps, string binary)
+    {
+        var found = new List<(nuint, nuint)>();
+        var (mapping, zeros) = (default((nuint, nuint)?), 0);
+        foreach (var line in smaps)
+        {
+            var words = line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries);
+            if (words is [var range, _, _, _, _, ..] && range.Split('-') is [var start, var end])
+                (mapping, zeros) = (words is [_, "r-xp" or "r--p", _, _, _, var path] && path == binary
+                    ? (Parse(start), Parse(end))
+                    : null, 0);
+            else if (words is ["Anonymous:" or "Swap:", "0", _] && ++zeros == 2 && mapping is { } clean)
+                found.Add(clean);
+        }
+        return found;
+    }
+
+    private static nuint Parse(string hex) => nuint.Parse(hex, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,35 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Audit;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Plugins;
+using Orchestrator.Core.Security;
+using Orchestrator.Executable.Configuration;
+
+namespace Orchestrator.Executable.DaemonHost;
+
+/// <summary>What every part of the daemon gets from the process: settings, clock, log, chance.</summary>
+internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILoggerFactory Logging)
+{
+    public LogLevels LogLevels { get; init; } = new();
+
+    /// <summary>Null outside of the daemon.</summary>
+    public AuditLog? Audit { get; init; }
+
+    /// <summary>Null outside of the daemon.</summary>
+    public PluginHost? PluginHost { get; init; }
+
+    public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
+
+    public IdSource Ids { get; } = IdSource.Secure;
+
+    public DiskSeal Seal { get; } = SealOf(new DataPaths(Options.DataDirectory));
+
+    public DateTimeOffset Now => Time.GetUtcNow();
+
+    /// <summary>
+    /// Set once when something failed that the daemon cannot go on without; it ends then, and says so by its exit code.
+    /// </summary>
+    public TaskCompletionSource<Exception> Fatal { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private static DiskSeal SealOf(DataPaths paths) => new(paths.Autolock, paths.SecretFiles);
+}

@@ -1,0 +1,115 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.Executable.Configuration;
+
+namespace Orchestrator.Executable.DaemonHost;
+
+/// <summary>A bare Kestrel: no configuration files, no environment, no signal handlers of its own.</summary>
+internal static class WebServer
+{
+    /// <summary>Followed logs and events hold one each.</summary>
+    private const long MaxConnections = 2000;
+
+    /// <summary>Bytes of a request that are read ahead of its handler.</summary>
+    private const long ConnectionBuffer = 64 * 1024;
+
+    /// <param name="bind">supplies the bound socket of each address; null for the usual ones</param>
+    public static WebApplication Create(
+        ILoggerFactory logging, IAuthenticator authenticator, Action<KestrelServerOptions> listen,
+        Func<EndPoint, Socket>? bind = null)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration();
+        builder.WebHost.ConfigureKestrel(options =>
+        {
+            options.AddServerHeader = false;
+            options.AllowSynchronousIO = false;
+            // Log and session streams are silent for as long as there is nothing to say.
+            options.Limits.MinResponseDataRate = null;
+            options.Limits.MinRequestBodyDataRate = null;
+            listen(options);
+        });
+        if (bind is not null)
+            builder.Services.Configure<SocketTransportOptions>(options => options.CreateBoundListenSocket = bind);
+        builder.Services.AddRoutingCore();
+        builder.Services.AddAccessControl(authenticator);
+        builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, NoLifetime>());
+        builder.Services.Replace(ServiceDescriptor.Singleton<IMemoryPoolFactory<byte>, LargeBlockPool>());
+        builder.Services.Replace(ServiceDescriptor.Singleton(logging));
+        return builder.Build();
+    }
+
+    /// <summary>Bounds the cost of slow, idle and very many clients.</summary>
+    public static void Limit(KestrelServerLimits limits)
+    {
+        limits.MaxConcurrentConnections = MaxConnections;
+        limits.MaxRequestBufferSize = ConnectionBuffer;
+        limits.MinRequestBodyDataRate = new MinDataRate(bytesPerSecond: 32 * 1024, TimeSpan.FromSeconds(10));
+    }
+
+    /// <summary>
+    /// For browsers and others that know nothing of the cluster. They send secrets: plain on the loopback, else by TLS.
+    /// </summary>
+    public static void ListenForSecrets(
+        this KestrelServerOptions kestrel, IPEndPoint address, WebCertificate certificate) =>
+        kestrel.Listen(address, listen =>
+        {
+            if (IPAddress.IsLoopback(address.Address))
+                listen.Protocols = HttpProtocols.Http1;
+            else
+            {
+                listen.Use(new ConnectionLimiter().Wrap);
+                listen.UseHttps(new TlsHandshakeCallbackOptions
+                {
+                    OnConnection = _ => ValueTask.FromResult(certificate.Current()),
+                });
+            }
+        });
+
+    /// <param name="what">is not possible, when the address cannot be listened on: <c>--ui-addr: cannot …</c></param>
+    /// <exception cref="OptionException">it cannot; nothing is left of the application</exception>
+    public static async Task StartAsync(this WebApplication application, string what)
+    {
+        try
+        {
+            await application.StartAsync();
+        }
+        catch (Exception exception) when (exception is IOException or SocketException)
+        {
+            await application.DisposeAsync();
+            throw new OptionException($"{what}: {exception.Message}");
+        }
+    }
+
+    /// <summary>Where others reach it, with a slash at the end. Nobody can call all addresses at once.</summary>
+    /// <param name="hostname">stands for all of them</param>
+    public static string AddressOf(WebApplication application, string hostname)
+    {
+        var listens = new Uri(application.Urls.First());
+        return IPAddress.TryParse(listens.Host.Trim('[', ']'), out var address)
+            && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
+            ? new UriBuilder(listens) { Host = hostname }.Uri.AbsoluteUri
+            : listens.AbsoluteUri;
+    }
+
+    /// <summary>The daemon decides when to stop, not the web server.</summary>
+    private sealed class NoLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

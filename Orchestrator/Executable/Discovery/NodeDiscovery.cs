@@ -1,0 +1,148 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Executable.Clustering;
+using Orchestrator.Executable.Composition;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.NodeAgent.Discovery;
+
+namespace Orchestrator.Executable.Discovery;
+
+/// <summary>Owns the discovery source and the loops that use it. No other part of the daemon waits for them.</summary>
+internal sealed partial class NodeDiscovery : IAsyncDisposable
+{
+    private static readonly Backoff JoinRetry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
+    private static readonly Backoff SearchBackoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5));
+
+    /// <summary>The known managers are tried first for this long. Most elections end within it.</summary>
+    private static readonly TimeSpan SessionGrace = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(8);
+
+    private readonly LocalNode _node;
+    private readonly HostContext _context;
+    private readonly DiscoverySettings _settings;
+    private readonly StoredNodeFile _stateFile;
+    private readonly ILogger _logger;
+    private readonly IDiscoverySource _source;
+    private readonly ManagerSearch _search;
+    private readonly SearchRetry _joining;
+    private readonly SearchRetry _searching;
+    private readonly RegistrationLoop? _registration;
+    private readonly LoopGroup _loops;
+
+    private NodeDiscovery(LocalNode node, DiscoverySettings settings, HostContext context)
+    {
+        (_node, _settings, _context) = (node, settings, context);
+        _stateFile = new StoredNodeFile(context.Options.DataDirectory);
+        _logger = context.Logging.For("NodeMembership.NodeDiscovery");
+        _loops = new LoopGroup(context, _logger);
+        _source = DiscoverySources.Create(settings, context.Plugins, context.Time);
+        _search = new ManagerSearch(_source, settings.Url, context.Time);
+        ImmutableArray<string> files = settings.Scheme == "file" ? [settings.Location] : [];
+        _searching = new SearchRetry("find the managers", SearchBackoff, files, context.Time, _logger);
+        _joining = new SearchRetry(
+            "join a cluster", JoinRetry, context.Options.JoinTokenFile is { } token ? files.Add(token) : files,
+            context.Time, _logger);
+        if (_source is IManagerRegistry registry)
+            _registration = new RegistrationLoop(registry, Registration, settings.Ttl, context.Time, _logger);
+    }
+
+    /// <returns>null if discovery is not configured</returns>
+    public static NodeDiscovery? Start(LocalNode node, HostContext context)
+    {
+        if (context.Options.Discovery is not { } settings)
+            return null;
+        var discovery = new NodeDiscovery(node, settings, context);
+        node.ExamineDiscovery = discovery.ExamineAsync;
+        discovery._loops.Start("discovery", discovery.RunAsync);
+        if (discovery._registration is { } registration)
+            discovery._loops.Start("registration", registration.RunAsync);
+        return discovery;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _loops.DisposeAsync();
+        if (_source is IAsyncDisposable source)
+            await source.DisposeAsync();
+    }
+
+    private async Task RunAsync(CancellationToken ct)
+    {
+        var time = _context.Time;
+        var connected = time.GetTimestamp();
+        for (var reportedLeaving = false; ; await Task.Delay(SearchRetry.Period, time, ct))
+        {
+            if (_node.Current is { } current)
+            {
+                reportedLeaving = false;
+                if (current.Agent.HasSession)
+                    connected = time.GetTimestamp();
+                else if (time.GetElapsedTime(connected) >= SessionGrace)
+                    await SearchAsync(current, ct);
+            }
+            else if (_context.Options.JoinTokenFile is { } tokenFile)
+            {
+                if (_stateFile.IsNewHost)
+                {
+                    reportedLeaving = false; // the node may join and leave again before the next check
+                    LogJoining(tokenFile, _settings.Url);
+                    var join = new UnattendedJoin(_node, tokenFile, _search, time);
+                    await _joining.RunAsync(() => _stateFile.IsNewHost, join.TryAsync, ct);
+                    connected = time.GetTimestamp();
+                }
+                else if (!reportedLeaving && _stateFile.HasLeft)
+                {
+                    reportedLeaving = true;
+                    LogHasLeft(_stateFile.FormerPath);
+                }
+            }
+        }
+    }
+
+    private Task SearchAsync(RunningNode current, CancellationToken ct) => _searching.RunAsync(
+        () => _node.Current == current && !current.Agent.HasSession,
+        new Rediscovery(current, _search, _context.Time, _logger).TryAsync, ct);
+
+    private ManagerRegistration? Registration() => _node.Current is { Manager: { } manager } current
+        ? new ManagerRegistration(current.State.NodeId, manager.Address)
+        : null;
+
+    /// <summary>Reads the source now, so that a fault shows before the day on which a node depends on it.</summary>
+    private async Task<DiscoveryFacts> ExamineAsync(CancellationToken ct)
+    {
+        var joins = _context.Options.JoinTokenFile is not null;
+        var facts = new DiscoveryFacts
+        {
+            Url = _settings.Url,
+            JoinProblem = joins && _stateFile.IsNewHost ? _joining.Problem : null,
+            FormerNodeFile = joins && _stateFile.HasLeft ? _stateFile.FormerPath : null,
+            SearchProblem = _searching.Problem,
+            RegistrationProblem = _registration?.Problem ?? "",
+        };
+        using var timer = new CancellationTokenSource(ExamineLimit, _context.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        try
+        {
+            var listed = await _source.ListAsync(either.Token);
+            return facts with { Addresses = listed.Addresses.Length, Ignored = listed.Ignored };
+        }
+        catch (DiscoveryException e)
+        {
+            return facts with { Error = e.Message };
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return facts with { Error = $"no response within {ExamineLimit.TotalSeconds:0} s" };
+        }
+    }
+
+    [LoggerMessage(LogLevel.Information, "joining a cluster with the token in {File}, through {Url}")]
+    private partial void LogJoining(string file, string url);
+
+    [LoggerMessage(LogLevel.Warning, "this host left its cluster or was removed, so it does not join automatically. "
+        + "To join again, delete {File} or run swarmnet join")]
+    private partial void LogHasLeft(string file);
+}

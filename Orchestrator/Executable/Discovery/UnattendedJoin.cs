@@ -1,0 +1,86 @@
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.Executable.Clustering;
+using Orchestrator.Manager.Api;
+using Orchestrator.NodeAgent.Discovery;
+
+namespace Orchestrator.Executable.Discovery;
+
+/// <summary>Joins a cluster with the token in a file, through a discovered manager.</summary>
+internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSearch search, TimeProvider time)
+{
+    private readonly ManagerProbe _probe = new(time);
+
+    /// <returns>the problem; null if no further round is needed</returns>
+    public async Task<string?> TryAsync(CancellationToken ct)
+    {
+        string text;
+        try
+        {
+            text = SettingFile.ReadSecret(tokenFile, "the join token file");
+        }
+        catch (DiscoveryException e)
+        {
+            return e.Message;
+        }
+        return JoinToken.TryParse(text, out var token, out var problem)
+            ? await SearchAsync(token, ct)
+            : $"{tokenFile}: {problem}";
+    }
+
+    private async Task<string?> SearchAsync(JoinToken token, CancellationToken ct)
+    {
+        using var turn = new SemaphoreSlim(1);
+        var (isAdmitted, failure) = (false, (SearchFailure?)null);
+        return await search.RunAsync(AttemptAsync, ct);
+
+        async Task<SearchFailure?> AttemptAsync(string address, CancellationToken attempt)
+        {
+            try
+            {
+                // A join blocks init, join and leave, so only a verified manager gets that far.
+                await _probe.VerifyAsync(address, token, attempt);
+            }
+            catch (PeerException e)
+            {
+                return ManagerProbe.FailureOf(e);
+            }
+            await turn.WaitAsync(attempt);
+            try
+            {
+                // After an admission, each further address would only create and remove another node.
+                if (isAdmitted)
+                    return failure;
+                var command = new JoinCommand { JoinToken = token.Reveal(), RemoteAddresses = [address] };
+                await node.JoinUnattendedAsync(command, identity =>
+                {
+                    isAdmitted = true;
+                    return AdvertisedAsync(address, identity, attempt);
+                }, attempt);
+                return failure = null;
+            }
+            catch (ApiException e)
+            {
+                return failure = new SearchFailure(SearchStage.Verified, e.Message);
+            }
+            finally
+            {
+                turn.Release();
+            }
+        }
+    }
+
+    /// <returns>empty on failure: the node then searches again, as a member</returns>
+    private async Task<ImmutableArray<string>> AdvertisedAsync(
+        string address, LiveIdentity identity, CancellationToken ct)
+    {
+        try
+        {
+            return [await _probe.LeaderAsync(address, ClusterConnector.ForNode(identity, time), ct)];
+        }
+        catch (PeerException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Raft.Log;
+
+namespace Orchestrator.Executable.Doctor;
+
+/// <summary>Finds out how the disk below a directory is, also by writing to it.</summary>
+/// <param name="openDisk">throws <see cref="LogException"/> when it cannot be trusted</param>
+internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
+{
+    /// <summary>For all writes together; a disk that takes longer does not answer.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private Task<TimeSpan>? _measuring;
+
+    public async Task<DiskFacts> ReadAsync(string directory, CancellationToken ct)
+    {
+        var facts = new DiskFacts { Directory = directory };
+        try
+        {
+            var drive = new DriveInfo(directory);
+            facts = facts with { FreeBytes = drive.AvailableFreeSpace, TotalBytes = drive.TotalSize };
+            return facts with { Flush = await Measuring(directory).WaitAsync(Limit, time, ct) };
+        }
+        catch (Exception exception) when (exception is LogException or IOException or UnauthorizedAccessException)
+        {
+            return facts with { Error = exception.Message };
+        }
+        catch (TimeoutException)
+        {
+            return facts with { Error = $"the disk did not respond within {Limit.TotalSeconds:0} s" };
+        }
+    }
+
+    /// <summary>One at a time, however many ask: a disk that hangs keeps one thread, not one for each.</summary>
+    private Task<TimeSpan> Measuring(string directory)
+    {
+        lock (_gate)
+            return _measuring = _measuring is { IsCompleted: false } ? _measuring : MeasureAsync(directory);
+    }
+
+    private async Task<TimeSpan> MeasureAsync(string directory)
+    {
+        await using var queue = new DiskQueue();
+        var microseconds = 0.0;
+        await queue.RunAsync(() => microseconds = FlushSpeed.Measure(openDisk(), directory, time));
+        return TimeSpan.FromMicroseconds(microseconds);
+    }
+}

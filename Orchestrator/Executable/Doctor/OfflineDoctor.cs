@@ -1,0 +1,39 @@
+using Orchestrator.Contracts;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.EntryPoints;
+using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Raft.Log;
+
+namespace Orchestrator.Executable.Doctor;
+
+/// <summary>What may keep a daemon from running that does not answer, found out without it.</summary>
+internal static class OfflineDoctor
+{
+    /// <summary>By the settings that a daemon would have that is started here without flags.</summary>
+    public static async Task<IReadOnlyList<FindingDto>> RunAsync()
+    {
+        try
+        {
+            var directory = DaemonCommand.Read([], configuration: null).DataDirectory;
+            return [.. (await FindAsync(directory, Environment.IsPrivilegedProcess)).Select(FindingMapper.Write)];
+        }
+        catch (OptionException exception)
+        {
+            return
+            [
+                FindingMapper.Write(new Finding(Severity.Error, "settings", exception.Message,
+                    "the daemon cannot start with this setting", "correct the setting, then start the daemon")),
+            ];
+        }
+    }
+
+    /// <param name="mayWrite">others than root see only how much room there is</param>
+    internal static async Task<ImmutableArray<Finding>> FindAsync(string directory, bool mayWrite)
+    {
+        if (!Directory.Exists(directory))
+            return []; // no daemon has run here yet, or it has other settings
+        var disk = await new DiskProbe(static () => new PosixDisk(), TimeProvider.System)
+            .ReadAsync(directory, CancellationToken.None);
+        return [.. Diagnosis.Of(disk).Where(finding => mayWrite || finding.Check != "flush")];
+    }
+}

@@ -1,0 +1,160 @@
+using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Audit;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Plugins;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.Executable.Clustering;
+using Orchestrator.Executable.Composition;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Executable.Discovery;
+using Orchestrator.Executable.Listeners;
+using Orchestrator.Executable.Metrics;
+using Orchestrator.Executable.WebUi;
+using Orchestrator.Manager.Api.Containers;
+using Orchestrator.Manager.Api.Metrics;
+using Orchestrator.Manager.Leader.Containers;
+using Orchestrator.Raft.Log;
+
+namespace Orchestrator.Executable.EntryPoints;
+
+/// <summary>The daemon from its start to its end.</summary>
+internal sealed partial class Daemon(HostContext context)
+{
+    private readonly ILogger _logger = context.Logging.For("Hosting.Daemon");
+
+    /// <summary>Serves until SIGTERM or SIGINT. Tasks outlive it.</summary>
+    /// <returns>0 when it was asked to end, 1 when it had to</returns>
+    public async Task<int> RunAsync(CancellationToken ct)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var terminate = Handle(PosixSignal.SIGTERM, stop);
+        using var interrupt = Handle(PosixSignal.SIGINT, stop);
+        try
+        {
+            using var audit = new AuditLog(
+                new DataPaths(context.Options.DataDirectory).Audit, context.Time,
+                context.Logging.For("Security.Audit.AuditLog"));
+            await ServeAsync(context with { Audit = audit }, stop.Token);
+        }
+        catch (Exception exception) when (exception is OptionException or LogException or IOException
+            or UnauthorizedAccessException or PeerException)
+        {
+            LogCannotStart(_logger, exception.Message);
+            return 1;
+        }
+        catch (Exception exception)
+        {
+            LogDefect(_logger, exception);
+            return 1;
+        }
+        if (!context.Fatal.Task.IsCompleted)
+            return 0;
+        LogFatal(_logger, (await context.Fatal.Task).Message);
+        return 1;
+    }
+
+    private async Task ServeAsync(HostContext context, CancellationToken stop)
+    {
+        var directory = DataPaths.Create(context.Options.DataDirectory);
+        using var onlyOne = DirectoryLock.Acquire(directory);
+        await using var plugins = new PluginHost(
+            new(context.Options.PluginDirectory, new DataPaths(directory).PluginSockets, context.Options.Hostname),
+            context.Time, context.Logging.For("Plugins.PluginHost"));
+        context = context with { PluginHost = plugins };
+        await using var auditing = new LoopGroup(context, _logger); // stops after the listeners
+        auditing.Start("audit", context.Audit!.RunAsync);
+        using var gauges = ProcessGauges.Create();
+        var exports = TelemetryExport.IsWanted(Environment.GetEnvironmentVariable);
+        using var sockets = new ApiSockets();
+        await sockets.OpenAsync(context);
+        await using var node = new LocalNode(context);
+        node.Api.Audit = context.Audit;
+        node.Api.Plugins = plugins;
+        await node.ResumeAsync();
+        await using var server = await ApiServer.StartAsync(context, node.Api, sockets);
+        await using var metrics = await MetricsServer.StartAsync(context, node.Api);
+        using var certificate = CertificateOf(directory);
+        await using var remote = await TlsApiServer.StartAsync(context, node.Api, certificate);
+        await using var page = await WebUiServer.StartAsync(context, node.Api, certificate);
+        await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
+        await using var discovery = NodeDiscovery.Start(node, context);
+        await using var loops = new LoopGroup(context, _logger);
+        loops.Start("removal", node.LeaveWhenRemovedAsync);
+        loops.Start("role", node.KeepRoleAsync);
+        if (node.Status.IsLocked)
+            loops.StartOnce("fence", node.FenceWhileLockedAsync);
+        loops.Start("standalone containers",
+            token => StandaloneSync.RunAsync(() => StandaloneListing.SyncOfLeader(node.Api), context.Time, token));
+        if (node is { Status.NodeId: not null, EngineSocket: not null })
+            loops.StartOnce("socket mounts", token => RuntimeFactory.RenewSocketMountsAsync(context, token));
+        loops.Start("idle memory", token => IdleMemory.RunAsync(context.Time, token));
+        var metricSink = new MetricSink(node.Api, context.Plugins, context.Options.Hostname);
+        loops.Start("metric sinks", metricSink.Loops(context.Logging).RunAsync);
+        if (exports)
+            loops.Start("telemetry", token => TelemetryExport.RunAsync(context, node.Api, token));
+        var systemd = SystemdNotifier.FromEnvironment(context.Time, _logger);
+        using var watchdog = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var beating = systemd.RunWatchdogAsync(() => !context.Fatal.Task.IsCompleted, watchdog.Token);
+        systemd.Ready($"serving {context.Options.SocketPath}");
+        LogReady(_logger, HostDescription.Version, context.Options.SocketPath);
+        await WaitAsync(stop);
+        systemd.Stopping();
+        node.Api.EndStreams();
+        await watchdog.CancelAsync();
+        await beating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>For programs that know nothing of the cluster.</summary>
+    private WebCertificate CertificateOf(string directory)
+    {
+        var options = context.Options;
+        if (options is not { TlsCertificate: { } path, TlsKey: { } key })
+            return WebCertificate.OfOurOwn(
+                new DataPaths(directory).WebCertificate, options.Hostname, context.Time, _logger, context.Seal);
+        try
+        {
+            return WebCertificate.FromFiles(path, key, context.Time, _logger);
+        }
+        catch (InvalidDataException exception)
+        {
+            throw new OptionException($"--tls-cert, --tls-key: {exception.Message}");
+        }
+    }
+
+    private async Task WaitAsync(CancellationToken stop)
+    {
+        try
+        {
+            await context.Fatal.Task.WaitAsync(stop);
+        }
+        catch (OperationCanceledException)
+        {
+            LogStopping(_logger);
+        }
+    }
+
+    private static PosixSignalRegistration Handle(PosixSignal signal, CancellationTokenSource stop) =>
+        PosixSignalRegistration.Create(signal, caught =>
+        {
+            caught.Cancel = true;
+            stop.Cancel();
+        });
+
+    [LoggerMessage(LogLevel.Information, "swarmnet {Version} is listening on {Socket}")]
+    private static partial void LogReady(ILogger logger, string version, string socket);
+
+    [LoggerMessage(LogLevel.Information, "stopping; tasks keep running")]
+    private static partial void LogStopping(ILogger logger);
+
+    [LoggerMessage(LogLevel.Critical, "cannot start: {Reason}")]
+    private static partial void LogCannotStart(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Critical, "exiting because of a bug in swarmnet")]
+    private static partial void LogDefect(ILogger logger, Exception exception);
+
+    [LoggerMessage(LogLevel.Critical, "exiting because of an error: {Reason}")]
+    private static partial void LogFatal(ILogger logger, string reason);
+}

@@ -1,0 +1,43 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Console;
+using Orchestrator.Core.Logging;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.Metrics;
+
+namespace Orchestrator.Executable.EntryPoints;
+
+/// <summary>The daemon's log: standard error, one line an event, for people or for machines.</summary>
+public static class HostLogging
+{
+    /// <param name="levels">may change while the log is in use</param>
+    public static ILoggerFactory Create(DaemonOptions options, LogLevels levels) => LoggerFactory.Create(builder =>
+    {
+        builder.SetMinimumLevel(LogLevel.Trace);
+        builder.AddFilter(levels.Allows);
+        // Says with a stack trace what the daemon says in a sentence.
+        builder.AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
+        if (options.LogFormat == LogFormat.Json)
+            builder.AddJsonConsole(options => options.UseUtcTimestamp = true);
+        else
+            builder.AddSimpleConsole(options =>
+            {
+                options.SingleLine = true;
+                options.UseUtcTimestamp = true;
+                options.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ ";
+                options.ColorBehavior = LoggerColorBehavior.Disabled;
+            });
+        builder.Services.Configure<ConsoleLoggerOptions>(
+            options => options.LogToStandardErrorThreshold = LogLevel.Trace);
+        TelemetryExport.AddTo(builder, options);
+    });
+
+    /// <summary>Writes what is left. Standard error, which comes first, gets all; a collector that hangs does not.
+    /// </summary>
+    public static void End(ILoggerFactory logging)
+    {
+        var ending = new Thread(logging.Dispose) { IsBackground = true };
+        ending.Start();
+        ending.Join(TelemetryExport.LastWord);
+    }
+}

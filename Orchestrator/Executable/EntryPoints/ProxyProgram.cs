@@ -1,0 +1,106 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Gateway.Proxy;
+using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+using Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
+using Orchestrator.NodeAgent.Runtime.Processes;
+
+namespace Orchestrator.Executable.EntryPoints;
+
+/// <summary>The process of a <see cref="ProxyServer"/>. It gives up root before it accepts a connection.</summary>
+internal static class ProxyProgram
+{
+    /// <returns>the exit code</returns>
+    internal static async Task<int> RunAsync(string[] arguments)
+    {
+        try
+        {
+            var options = ProxyOptions.Parse(arguments);
+            if (options.Detaches)
+            {
+                ShimProcess.Detach();
+                _ = LibC.signal(LibC.SIGTERM, LibC.SIG_DFL);
+
+                // The daemon is protected from the OOM killer. The proxy restarts sooner than a task would.
+                await File.WriteAllTextAsync("/proc/self/oom_score_adj", "0");
+            }
+            await ServeAsync(options, TimeProvider.System);
+            return 0;
+        }
+        catch (Exception e)
+        {
+            await Console.Error.WriteLineAsync(e.Message);
+            return 1;
+        }
+    }
+
+    private static async Task ServeAsync(ProxyOptions options, TimeProvider time)
+    {
+        var terminated = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
+        {
+            context.Cancel = true;
+            terminated.TrySetResult();
+        });
+
+        // The daemon writes the file and then sends it to every socket, so this order misses no configuration.
+        var pid = Environment.ProcessId;
+        using var control = new ControlSocket(Path.Combine(options.RuntimeDirectory, ProxyFiles.Socket(pid)));
+        var state = new ProxyState($"{pid}-{time.GetUtcNow().ToUnixTimeMilliseconds()}", time);
+        state.Apply(RecordSerializer.Deserialize<ProxyConfig>(
+            await File.ReadAllBytesAsync(Path.Combine(options.RuntimeDirectory, ProxyFiles.Config))));
+        ImmutableArray<(ListenerKind, Socket)> listeners =
+            [.. options.Listeners.Select(listener => (listener.Kind, ProxySockets.Bind(listener)))];
+        await using var server = new ProxyServer(listeners, state, new ProxyLimits(), time);
+        var log = OpenAccessLog(options, time);
+        if (options.User is { } user)
+            DropPrivileges(user);
+        await server.StartAsync(log);
+        if (options.Detaches)
+            ShimProcess.Silence();
+
+        await using var demand = control.Demand = new DemandFeed(server.Held, time);
+        using var ended = new CancellationTokenSource();
+        List<Task> loops = [control.RunAsync(server.Respond, time, ended.Token)];
+        if (log is not null)
+            loops.Add(log.RunAsync());
+        await Task.WhenAny([terminated.Task, .. loops]);
+        await server.DrainAsync();
+        await ended.CancelAsync();
+        log?.Complete();
+        await Task.WhenAll(loops);
+    }
+
+    private static void DropPrivileges(uint user)
+    {
+        if (LibC.setgroups(0, []) != 0 || LibC.setgid(user) != 0 || LibC.setuid(user) != 0)
+            throw new IOException($"cannot change to user {user}: {Errno.Message}");
+
+        // .NET loads no certificate without a home directory, and this user has no account that would name one.
+        Environment.SetEnvironmentVariable("HOME", "/nonexistent");
+    }
+
+    /// <returns>null if there is to be no log, or if the disk refuses it: requests matter more</returns>
+    private static AccessLogWriter? OpenAccessLog(ProxyOptions options, TimeProvider time)
+    {
+        if (options.AccessLogDirectory is not { Length: > 0 } directory)
+            return null;
+        try
+        {
+            Directory.CreateDirectory(
+                directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            if (options.User is { } user && LibC.chown(directory, user, user) != 0)
+                return null;
+
+            // Only root may traverse the directories above it.
+            Directory.SetCurrentDirectory(directory);
+            return new AccessLogWriter("/proc/self/cwd", time);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+}

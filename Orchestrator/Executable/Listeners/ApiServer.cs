@@ -1,0 +1,70 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Executable.Listeners;
+
+/// <summary>The API on the host's own socket, on the sockets for tasks, and on loopback ports if asked for.</summary>
+internal sealed class ApiServer : IAsyncDisposable
+{
+    /// <summary>Owner and group: whoever may use the socket controls the host.</summary>
+    private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite
+        | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+
+    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
+
+    private readonly WebApplication _application;
+    private readonly string _socketPath;
+
+    private ApiServer(WebApplication application, string socketPath)
+    {
+        _application = application;
+        _socketPath = socketPath;
+    }
+
+    /// <exception cref="OptionException">an address cannot be listened on</exception>
+    public static async Task<ApiServer> StartAsync(HostContext context, ApiContext api, ApiSockets sockets)
+    {
+        var path = context.Options.SocketPath;
+        var application = WebServer.Create(context.Logging, new ApiAuthenticator(api), kestrel =>
+        {
+            WebServer.Limit(kestrel.Limits);
+            kestrel.ListenUnixSocket(path, Serve(ApiSocketKind.Own));
+            foreach (var (socket, kind) in sockets.ForTasks)
+                kestrel.ListenUnixSocket(socket, Serve(kind));
+            foreach (var endPoint in context.Options.TcpHosts)
+                kestrel.Listen(endPoint, Serve(ApiSocketKind.Own));
+        }, sockets.Bind);
+        api.HasOpenPort = !context.Options.TcpHosts.IsEmpty;
+        ApiApplication.Map(application, api, context.Time);
+        try
+        {
+            await application.StartAsync();
+            File.SetUnixFileMode(path, SocketMode);
+        }
+        catch (Exception exception) when (exception is IOException or SocketException or UnauthorizedAccessException)
+        {
+            await application.DisposeAsync();
+            throw new OptionException($"cannot serve the API: {exception.Message}");
+        }
+        return new ApiServer(application, path);
+
+        Action<ListenOptions> Serve(ApiSocketKind kind) => options =>
+        {
+            options.Protocols = HttpProtocols.Http1;
+            options.Use(RawConnection.Middleware(kind, context.Time));
+        };
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        using var limit = new CancellationTokenSource(StopLimit);
+        await _application.StopAsync(limit.Token);
+        await _application.DisposeAsync();
+        File.Delete(_socketPath);
+    }
+}

@@ -1,0 +1,86 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Executable.Listeners;
+
+/// <summary>The API over TLS. It is a separate application, so remote clients cannot use up the socket's limits.
+/// </summary>
+internal sealed partial class TlsApiServer(WebApplication? application) : IAsyncDisposable
+{
+    /// <summary>For the handshake, and again for a request's headers.</summary>
+    private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Also applies between the handshake and the first request.</summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+
+    /// <exception cref="Configuration.OptionException">an address cannot be listened on</exception>
+    public static async Task<TlsApiServer> StartAsync(HostContext context, ApiContext api, WebCertificate fallback)
+    {
+        if (context.Options.TlsHosts.IsEmpty)
+            return new TlsApiServer(null);
+        var certificates = new ApiCertificates(api, fallback);
+        var connections = new ConnectionLimiter();
+        var application = WebServer.Create(context.Logging, new RemoteAuthenticator(api), kestrel =>
+        {
+            WebServer.Limit(kestrel.Limits);
+            kestrel.Limits.RequestHeadersTimeout = HeadTimeout;
+            kestrel.Limits.KeepAliveTimeout = IdleTimeout;
+            foreach (var address in context.Options.TlsHosts)
+                kestrel.Listen(address, listen =>
+                {
+                    listen.Protocols = HttpProtocols.Http1;
+                    listen.Use(connections.Wrap);
+                    listen.UseHttps(new TlsHandshakeCallbackOptions
+                    {
+                        HandshakeTimeout = HeadTimeout,
+                        OnConnection = client => new(certificates.For(client.Connection.LocalEndPoint)),
+                    });
+                    listen.Use(RawConnection.Middleware(ApiSocketKind.Own, context.Time));
+                });
+        });
+        application.Use(CloseUnlessAuthenticated);
+        ApiApplication.Map(application, api, context.Time);
+        await application.StartAsync("--host: cannot serve the API over TLS");
+        api.TlsPort = new Uri(application.Urls.First()).Port;
+        var logger = context.Logging.For("Hosting.TlsApiServer");
+        foreach (var address in application.Urls)
+            LogServes(logger, address);
+        return new TlsApiServer(application);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (application is null)
+            return;
+        using var limit = new CancellationTokenSource(StopTimeout);
+        await application.StopAsync(limit.Token);
+        await application.DisposeAsync();
+    }
+
+    private static Task CloseUnlessAuthenticated(HttpContext http, RequestDelegate next)
+    {
+        http.Response.OnStarting(static state =>
+        {
+            if (state is HttpContext request && !request.IsFromUser())
+                request.Response.Headers.Connection = "close";
+            return Task.CompletedTask;
+        }, http);
+        return next(http);
+    }
+
+    [LoggerMessage(LogLevel.Information, "the API is served over TLS on {Address}")]
+    private static partial void LogServes(ILogger logger, string address);
+}

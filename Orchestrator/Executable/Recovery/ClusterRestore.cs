@@ -1,0 +1,107 @@
+using System.Net;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Recovery;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.Raft;
+
+namespace Orchestrator.Executable.Recovery;
+
+/// <summary>What a host needs to become the only manager of the cluster in a backup.</summary>
+internal sealed class ClusterRestore
+{
+    /// <summary>For the whole file; whoever sends it keeps this host from other commands meanwhile.</summary>
+    private static readonly TimeSpan ReadLimit = TimeSpan.FromMinutes(10);
+
+    private readonly BackupImage _image;
+    private readonly StateSnapshot _state;
+
+    private ClusterRestore(BackupImage image, StateSnapshot state, NodeIdentity identity)
+    {
+        _image = image;
+        _state = state;
+        Identity = identity;
+    }
+
+    /// <summary>Of a new node: the certificates of the lost managers stay theirs.</summary>
+    public NodeIdentity Identity { get; }
+
+    /// <inheritdoc cref="Cluster.UnlockKey"/>
+    public string UnlockKey => _state.Cluster!.UnlockKey;
+
+    /// <summary>Reads and checks the whole backup; makes nothing.</summary>
+    /// <exception cref="ApiException">it cannot be used</exception>
+    public static async Task<ClusterRestore> ReadAsync(
+        RestoreCommand command, Stream backup, HostContext context, CancellationToken ct)
+    {
+        using var limit = new CancellationTokenSource(ReadLimit, context.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            var content = await BackupFile.ReadAsync(
+                backup, command.Passphrase, RestoreCommand.MostBytes, either.Token);
+            var image = RecordSerializer.Deserialize<BackupImage>(content);
+            var state = image.Restore();
+            var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
+            return new ClusterRestore(image, state, IdentityFor(cluster, context));
+        }
+        catch (BackupException exception)
+        {
+            throw ApiException.Bad(exception.Message);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw ApiException.Bad($"the backup was not received within {ReadLimit.TotalMinutes:0} minutes");
+        }
+        catch (InvalidDataException exception)
+        {
+            throw ApiException.Bad($"the backup is intact, but cannot be used: {exception.Message}");
+        }
+    }
+
+    /// <param name="advertise">where other managers will reach this one; port 0 = not known yet</param>
+    /// <exception cref="Raft.Log.LogException">the disk fails, or the directory holds something</exception>
+    public void MakeLog(string directory, IPEndPoint advertise, HostContext context)
+    {
+        var options = new RaftNodeOptions
+        {
+            Directory = directory,
+            Node = Identity.NodeId.Value,
+            Address = advertise.Port == 0 ? "" : advertise.ToString(),
+        };
+        var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Seal = context.Seal };
+        NewGroup.OfState(options, raft, _image.Index, RecordSerializer.Serialize(_image.State));
+    }
+
+    /// <summary>What this host's log begins with, behind the backup's state.</summary>
+    public Transaction FirstTransaction(string managerAddress, string runtime, HostContext context)
+    {
+        var first = SoleManager.Of(_state, new Node
+        {
+            Id = Identity.NodeId,
+            Meta = ObjectMeta.New(context.Now),
+            Spec = new NodeSpec { Role = NodeRole.Manager },
+            Description = new NodeDescription { Hostname = context.Options.Hostname, Runtime = runtime },
+            Status = new NodeStatus { Since = context.Now },
+            ManagerAddress = managerAddress,
+        });
+        return first with { Changes = [.. first.Changes, .. BackupScheduler.AfterRestore(_state, context.Now)] };
+    }
+
+    public RestoredCluster Outcome() => new(
+        Identity.NodeId, _image.TakenAt, _state.Services.Count,
+        SoleManager.FormerManagers(_state, Identity.NodeId).Count())
+    {
+        AutoLock = UnlockKey.Length > 0,
+    };
+
+    private static NodeIdentity IdentityFor(Cluster cluster, HostContext context)
+    {
+        var peer = new PeerIdentity(new NodeId(context.Ids.Next()), NodeRole.Manager, cluster.Id);
+        return CaRotations.SelfIssue(cluster, peer, context.Now);
+    }
+}

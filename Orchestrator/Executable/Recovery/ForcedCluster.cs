@@ -1,0 +1,51 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.NodeAgent;
+using Orchestrator.Raft;
+
+namespace Orchestrator.Executable.Recovery;
+
+/// <summary>Makes a stopped manager's log that of a cluster with this manager alone.</summary>
+internal static partial class ForcedCluster
+{
+    /// <summary>After a crash at any moment it is done or not begun.</summary>
+    /// <exception cref="Raft.Log.LogException">the log cannot be used or written</exception>
+    /// <exception cref="ApiException">the log holds no cluster to carry on with; nothing was changed</exception>
+    public static void Make(StoredNode state, HostContext context)
+    {
+        var logger = context.Logging.For("Recovery.ForcedCluster");
+        var store = new StateStore();
+        var options = new RaftNodeOptions
+        {
+            Directory = new DataPaths(context.Options.DataDirectory).Log,
+            Node = state.NodeId,
+            Address = state.AdvertiseAddress,
+        };
+        NewGroup.OfMember(options, new RaftContext(store, logger, context.Time) { Seal = context.Seal },
+            () => RecordSerializer.Serialize(SoleManager.Of(store.Current, ManagerIn(store.Current, state))));
+        // The agent must not go to managers of before, who may have taken this node out: it asks who lives here.
+        DurableFile.Remove(Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, AgentStateFile.Name));
+        LogMade(logger, state.ClusterId, state.NodeId, store.Current.Index);
+    }
+
+    private static Node ManagerIn(StateSnapshot snapshot, StoredNode state)
+    {
+        if (snapshot.Cluster is null || snapshot.Node(new NodeId(state.NodeId)) is not { } row)
+            throw ApiException.Unavailable("this manager's Raft log does not contain the cluster state, only earlier "
+                + "entries: nothing was changed. Use --force-new-cluster on another manager, or restore a backup");
+        return row with
+        {
+            Spec = row.Spec with { Role = NodeRole.Manager },
+            ManagerAddress = state.AdvertiseAddress,
+        };
+    }
+
+    [LoggerMessage(LogLevel.Warning, "forced recovery: cluster {Cluster} continues with node {Node} as its only "
+        + "manager, from index {Index}; the previous managers are now refused")]
+    private static partial void LogMade(ILogger logger, string cluster, string node, ulong index);
+}

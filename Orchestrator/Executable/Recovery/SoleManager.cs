@@ -1,0 +1,48 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Executable.Recovery;
+
+/// <summary>The change that a cluster's nodes go through when one manager carries on alone.</summary>
+internal static class SoleManager
+{
+    /// <summary>Half of the largest log entry.</summary>
+    private const int MaxAwaitedBytes = 4 * 1024 * 1024;
+
+    /// <summary>
+    /// All other managers become workers: their part of the log is of another group now, so that they could not come
+    /// back as what they were. Their rows, labels and tasks stay. Pure.
+    /// </summary>
+    /// <param name="manager">as it is to be; its row may exist or not</param>
+    public static Transaction Of(StateSnapshot state, Node manager)
+    {
+        var nodes = FormerManagers(state, manager.Id)
+            .Select(node => node with { Spec = node.Spec with { Role = NodeRole.Worker }, ManagerAddress = "" })
+            .Append(manager);
+        var isRestore = state.Node(manager.Id) is null;
+        if (isRestore && state.Level >= Formats.DataSafety)
+            nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.Awaited);
+        return Transaction.Of(
+        [
+            .. nodes.Select(node => state.Node(node.Id) is null ? Change.Create(node) : Change.Update(node)),
+            .. VolumeHolds.AfterRecovery(state),
+        ]);
+    }
+
+    public static IEnumerable<Node> FormerManagers(StateSnapshot state, NodeId manager) =>
+        state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager && node.Id != manager);
+
+    /// <summary>As many as fit into the transaction, beginning with those that have volumes.</summary>
+    private static IEnumerable<Node> NodesToAwait(StateSnapshot state)
+    {
+        var bytes = 0;
+        foreach (var node in state.Nodes.Values.OrderBy(node => node.Description.Volumes is null))
+        {
+            bytes += RecordSerializer.Serialize(node).Length;
+            if (bytes > MaxAwaitedBytes)
+                yield break;
+            yield return node;
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.WebUi;
+
+namespace Orchestrator.Executable.WebUi;
+
+/// <summary>
+/// The credential for static files, which browsers request without a bearer token. Browsers send a cookie to every port
+/// of a host, so it neither reveals the token nor gives access to data.
+/// </summary>
+internal static class FileCookie
+{
+    private const string Name = "swarmnet-page";
+
+    /// <summary>Takes the place of a token's id in a user's cookie, followed by the expiry in Unix seconds.</summary>
+    private const string UserPrefix = "until-";
+
+    public static void Set(HttpContext http, PageToken token, string basePath) =>
+        Set(http, token.Id, KeyOf(token), token.ExpiresAt, basePath);
+
+    /// <summary>A user's cookie is signed and not revoked: the files are the same for everyone.</summary>
+    public static void Set(HttpContext http, AccessSettings settings, DateTimeOffset expiresAt, string basePath)
+    {
+        var id = string.Create(CultureInfo.InvariantCulture, $"{UserPrefix}{expiresAt.ToUnixTimeSeconds()}");
+        Set(http, id, KeyOf(settings, id), expiresAt, basePath);
+    }
+
+    public static bool IsValid(HttpContext http, ApiContext api) =>
+        http.Request.Cookies[Name]?.Split('.') is [var id, var key] && ExpectedKey(api, id) is { } expected
+        && CryptographicOperations.FixedTimeEquals(Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(expected));
+
+    private static void Set(HttpContext http, string id, string key, DateTimeOffset expiresAt, string basePath) =>
+        http.Response.Cookies.Append(Name, $"{id}.{key}", new CookieOptions
+        {
+            HttpOnly = true,
+            SameSite = SameSiteMode.Strict,
+            Secure = http.Request.IsHttps,
+            Expires = expiresAt,
+            Path = basePath,
+        });
+
+    private static string? ExpectedKey(ApiContext api, string id)
+    {
+        if (!id.StartsWith(UserPrefix, StringComparison.Ordinal))
+            return WebUiTokens.Find(api, id) is { } token ? KeyOf(token) : null;
+        return long.TryParse(id.AsSpan(UserPrefix.Length), CultureInfo.InvariantCulture, out var expiry)
+            && expiry > api.Time.GetUtcNow().ToUnixTimeSeconds() && api.Manager?.Store.Current.Access is { } settings
+            ? KeyOf(settings, id)
+            : null;
+    }
+
+    private static string KeyOf(PageToken token) =>
+        Convert.ToHexStringLower(SHA256.HashData([.. "files"u8, .. token.Digest.Span]));
+
+    private static string KeyOf(AccessSettings settings, string id) => Convert.ToHexStringLower(
+        HMACSHA256.HashData(settings.SigningKey.Span, Encoding.ASCII.GetBytes($"web UI files {id}")));
+}

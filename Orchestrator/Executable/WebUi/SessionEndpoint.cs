@@ -1,0 +1,43 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Executable.WebUi;
+
+/// <summary>Describes the caller's token, and sets the cookie for static files.</summary>
+internal sealed class SessionEndpoint(ApiContext api, string basePath)
+{
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes.Map("/session", DescribeAsync).AnswersAlways().Requires(Verb.Read, "web-ui-session");
+
+    private Task DescribeAsync(HttpContext http)
+    {
+        if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsPost(http.Request.Method))
+            return ApiApplication.NotFoundAsync(http);
+        var caller = Caller.Of(http);
+        var session = new PageSessionDto { Node = api.Node.Engine.Hostname, Namespace = caller.Namespace };
+        if (http.Features.Get<UserSession>() is { Principal: var user })
+        {
+            if (api.Manager?.Store.Current.Access is { } settings)
+                FileCookie.Set(http, settings, user.ExpiresAt, basePath);
+            (session.User, session.ExpiresAt) = (user.Name, user.ExpiresAt);
+            session.Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(one => one.ToString())];
+            session.ClusterPermissions =
+                [.. PermissionCatalog.All.Where(one => caller.Has(one, Namespaces.All)).Select(one => one.ToString())];
+            session.LooksOnly = PermissionCatalog.All.All(one => one.Verb == Verb.Read || !caller.Has(one));
+        }
+        else
+        {
+            var token = http.Features.GetRequiredFeature<PageToken>();
+            FileCookie.Set(http, token, basePath);
+            (session.LooksOnly, session.ExpiresAt) = (token.LooksOnly, token.ExpiresAt);
+        }
+        return Respond.JsonAsync(http, session, WireJson.Default.PageSessionDto);
+    }
+}

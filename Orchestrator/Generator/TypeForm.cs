@@ -1,0 +1,107 @@
+using Microsoft.CodeAnalysis;
+
+namespace Orchestrator.Generator;
+
+/// <summary>How values of a type are written and read, as text of C#.</summary>
+internal static class TypeForm
+{
+    private const string Generics = "global::Orchestrator.Core.Serialization.";
+
+    /// <summary>As it is written in any file.</summary>
+    public static string NameOf(ITypeSymbol type) => type.ToDisplayString(SymbolDisplayFormat.FullyQualifiedFormat);
+
+    /// <summary>The struct that writes and reads the type; null when there is none.</summary>
+    public static string? FormatterOf(ITypeSymbol type)
+    {
+        var name = NameOf(type);
+        if (type is INamedTypeSymbol { EnumUnderlyingType: { } number })
+            return $"{Generics}EnumFormatter<{name}, {NameOf(number)}>";
+        if (type is INamedTypeSymbol { IsGenericType: true } generic)
+            return FormatterOfGeneric(generic);
+        if (IsRecord(type) || IsUnion(type))
+            return $"global::{FormatterNameOf((INamedTypeSymbol)type)}";
+        if (IsStringId(type))
+            return $"{Generics}StringIdFormatter<{name}>";
+        return name switch
+        {
+            "string" => $"{Generics}TextFormatter",
+            "global::System.DateTimeOffset" => $"{Generics}MomentFormatter",
+            "global::System.TimeSpan" => $"{Generics}BasicFormatter<{name}>",
+            _ => NumberOf(type) is null ? null : $"{Generics}BasicFormatter<{name}>",
+        };
+    }
+
+    /// <summary>Where the formatter of a record or a union is: beside the type.</summary>
+    public static string FormatterNameOf(INamedTypeSymbol type) =>
+        type.ContainingType is { } outer && FormatterNameOf(outer) is var around
+            ? $"{around.Substring(0, around.Length - "Formatter".Length)}_{type.Name}Formatter"
+            : $"{type.ContainingNamespace.ToDisplayString()}.{type.Name}Formatter";
+
+    /// <summary>
+    /// Of a number, an enum or a truth: the end of the names of the reader's methods; null for all others.
+    /// </summary>
+    public static string? NumberOf(ITypeSymbol type) =>
+        ((type as INamedTypeSymbol)?.EnumUnderlyingType ?? type).SpecialType switch
+        {
+            SpecialType.System_Boolean => "Boolean",
+            SpecialType.System_SByte => "SByte",
+            SpecialType.System_Int16 => "Int16",
+            SpecialType.System_Int32 => "Int32",
+            SpecialType.System_Int64 => "Int64",
+            SpecialType.System_Byte => "Byte",
+            SpecialType.System_UInt16 => "UInt16",
+            SpecialType.System_UInt32 => "UInt32",
+            SpecialType.System_UInt64 => "UInt64",
+            SpecialType.System_Double => "Double",
+            _ => null,
+        };
+
+    /// <summary>What a required member gets when the data lacks it; null when there is no such value.</summary>
+    public static string? EmptyOf(ITypeSymbol type)
+    {
+        if (IsUnion(type))
+            return null;
+        if (IsRecord(type))
+            return $"EmptyRecord.Of<{NameOf(type)}, {FormatterOf(type)}>(options)";
+        if (IsStringId(type))
+            return $"{NameOf(type)}.From(\"\")";
+        return type.MetadataName switch
+        {
+            "String" => "\"\"",
+            "ImmutableArray`1" => "[]",
+            "ImmutableSortedDictionary`2" => $"{FormatterOf(type)}.None",
+            _ => "default",
+        };
+    }
+
+    public static bool IsNullable(ITypeSymbol type) =>
+        type.OriginalDefinition.SpecialType == SpecialType.System_Nullable_T;
+
+    private static string? FormatterOfGeneric(INamedTypeSymbol type)
+    {
+        var item = type.TypeArguments.Last();
+        var formatter = type.MetadataName switch
+        {
+            "Nullable`1" => "NullableFormatter",
+            "ImmutableArray`1" => "ImmutableArrayFormatter",
+            "ImmutableSortedDictionary`2" when type.TypeArguments[0].SpecialType == SpecialType.System_String =>
+                "StringMapFormatter",
+            _ => null,
+        };
+        if (type.MetadataName == "ReadOnlyMemory`1" && item.SpecialType == SpecialType.System_Byte)
+            return $"{Generics}BytesFormatter";
+        return formatter is not null && FormatterOf(item) is { } inner
+            ? $"{Generics}{formatter}<{NameOf(item)}, {inner}>"
+            : null;
+    }
+
+    private static bool IsRecord(ITypeSymbol type) => !type.IsAbstract && IsMarked(type, "MessagePackObjectAttribute");
+
+    private static bool IsUnion(ITypeSymbol type) => type.IsAbstract && IsMarked(type, "UnionAttribute");
+
+    private static bool IsMarked(ITypeSymbol type, string attribute) =>
+        type.GetAttributes().Any(found => found.AttributeClass?.Name == attribute);
+
+    private static bool IsStringId(ITypeSymbol type) =>
+        type.IsValueType && type.AllInterfaces.Any(found => found.MetadataName == "IStringId`1");
+}

@@ -1,0 +1,85 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>The API's public addresses and CA, and the list of allowed registries.</summary>
+internal sealed class AccessSettingsEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/access";
+    private const string Kind = "access-settings";
+    private const int MaxEntries = 100;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Path, InspectAsync).Requires(Verb.Read, Kind);
+        routes.MapPost($"{Path}/update", UpdateAsync).Requires(Verb.Update, Kind);
+        routes.MapPost($"{Path}/rotate-ca", RotateAsync).Requires(Verb.Update, Kind);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        return Respond.JsonAsync(http, new AccessSettingsDto
+        {
+            Addresses = state.Access?.Addresses ?? [],
+            AllowedRegistries = state.Access?.AllowedRegistries ?? [],
+            Hosts = AccessSetup.HostsOf(state, context),
+            CaCertificate = state.Access?.CaCertificate,
+        }, AccessJson.Wire.AccessSettingsDto);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.AccessSettingsDto);
+        var addresses = Read("Addresses", request.Addresses, Address);
+        var registries = Read("AllowedRegistries", request.AllowedRegistries, ImagePolicy.Normalize);
+        await AccessSetup.EnsureAsync(manager, "access settings", http.RequestAborted);
+        await manager.UntilAcceptedAsync(state => [Change.Update(state.Access! with
+        {
+            Addresses = addresses ?? state.Access.Addresses,
+            AllowedRegistries = registries ?? state.Access.AllowedRegistries,
+        })], http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    /// <summary>Client certificates stay valid, because they are recognized by digest and not by their issuer.
+    /// </summary>
+    private async Task RotateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var fresh = ApiAuthority.Create(manager.Time.GetUtcNow());
+        await manager.UntilAcceptedAsync(state => state.Access is { } old
+            ? [Change.Update(old with
+            {
+                CaCertificate = fresh.CaCertificate, CaKey = fresh.CaKey, SigningKey = fresh.SigningKey,
+            })]
+            : throw ApiException.Conflict("the API has no CA yet: it is created with the first user"),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private static ImmutableArray<string>? Read(
+        string field, IReadOnlyList<string>? entries, Func<string, string> read) =>
+        entries is null ? null
+        : entries.Count > MaxEntries ? throw ApiException.Bad($"{field}: at most {MaxEntries} entries are allowed")
+        : [.. entries.Select(entry => read(entry ?? "")).Distinct()];
+
+    private static string Address(string text) =>
+        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}", UriKind.Absolute,
+            out var uri)
+        && uri is { Scheme: "tcp", PathAndQuery: "/", UserInfo: "", Fragment: "", Port: not 0 }
+        && uri.HostNameType is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6
+        && System.Text.Ascii.IsValid(uri.Host)
+            ? $"{uri.Host}:{(uri.Port < 0 ? Defaults.ApiPort : uri.Port)}"
+            : throw ApiException.Bad($"Addresses: '{text}' is not a valid address: expected HOST or HOST:PORT");
+}

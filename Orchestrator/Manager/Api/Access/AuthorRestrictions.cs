@@ -1,0 +1,45 @@
+using Orchestrator.Control.Access;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>Decides <see cref="ServiceSpec.Restrictions"/>. Pure.</summary>
+internal static class AuthorRestrictions
+{
+    private static readonly Permission Mounts = new(Verb.Use, HostNeeds.Mount);
+    private static readonly Permission Processes = new(Verb.Use, HostNeeds.ProcessRuntime);
+
+    public static HostRestrictions Of(Caller caller, string space) =>
+        (caller.Has(Mounts, space) ? 0 : HostRestrictions.NoHostVolumes)
+        | (caller.Has(Processes, space) ? 0 : HostRestrictions.NoProcessRuntime);
+
+    /// <summary>
+    /// Restrictions outlast a change by an administrator, because the tasks still run what the restricted author chose.
+    /// </summary>
+    /// <param name="lacked">by the caller</param>
+    /// <param name="next">has restrictions only if it comes from a stored revision</param>
+    public static HostRestrictions After(HostRestrictions lacked, ServiceSpec? old, ServiceSpec next)
+    {
+        if (old is null)
+            return lacked;
+        var kept = old.Restrictions;
+        if (kept.HasFlag(HostRestrictions.NoHostVolumes) && ReplacesMounts(old.Template, next.Template))
+            kept &= ~HostRestrictions.NoHostVolumes;
+        if (lacked == HostRestrictions.None)
+            return kept | next.Restrictions;
+        var onlyScales = Canonical.Same(old, next with { Mode = old.Mode, Restrictions = old.Restrictions });
+        return kept | next.Restrictions | (onlyScales ? 0 : lacked);
+    }
+
+    /// <summary>
+    /// A change to one container does not approve the volumes of another, which a Docker client does not even show.
+    /// </summary>
+    private static bool ReplacesMounts(TaskTemplate old, TaskTemplate next) =>
+        !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container =>
+            container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())
+            && old.AnyContainer(before => Same(before.Mounts, container.Mounts)));
+
+    private static bool Same(ImmutableArray<Mount> one, ImmutableArray<Mount> other) => Canonical.Same(
+        new ContainerSpec { Image = "", Mounts = one }, new ContainerSpec { Image = "", Mounts = other });
+}

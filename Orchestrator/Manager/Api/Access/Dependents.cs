@@ -1,0 +1,28 @@
+using System.Globalization;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Audit;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>The objects that keep a role or namespace in use.</summary>
+internal static class Dependents
+{
+    private const int MaxNamed = 5;
+
+    /// <param name="prefix">of claims that continue with <c>TABLE/KEY</c></param>
+    /// <exception cref="ApiException">there are some; names the first</exception>
+    public static void RequireNone(StateSnapshot state, string prefix, string subject)
+    {
+        string[] names = [.. state.Claims.StartingWith(prefix).Take(MaxNamed + 1).Select(claim =>
+        {
+            var kind = StoredKinds.ByTable[
+                int.Parse(claim.Key[prefix.Length..].Split('/')[0], CultureInfo.InvariantCulture)];
+            return $"{kind.Name} {AuditNames.NameOf(kind.Find(state, claim.Value)) ?? claim.Value}";
+        })];
+        if (names.Length > 0)
+            throw ApiException.Conflict(
+                $"{subject} is in use by {string.Join(", ", names.Take(MaxNamed))}"
+                + $"{(names.Length > MaxNamed ? " and more" : "")}: remove or change them first", ErrorCodes.InUse);
+    }
+}

@@ -1,0 +1,42 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>Describes the caller, or another user, with the permissions in the request's namespace.</summary>
+internal sealed class IdentityEndpoint(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes.MapGet("/swarmnet/v1/whoami", DescribeAsync).AnswersAlways().Requires(Verb.Read, "identity");
+
+    private async Task DescribeAsync(HttpContext http)
+    {
+        var (caller, principal) = (Caller.Of(http), http.Features.Get<UserSession>()?.Principal);
+        var expiresAt = principal?.ExpiresAt;
+        if (http.Argument("user") is { Length: > 0 } name)
+        {
+            var permission = new Permission(Verb.Read, "user");
+            if (!caller.Has(permission))
+                throw ApiException.Forbidden(caller.Lacks(permission));
+            var manager = context.RequireManager(http);
+            await FreshnessGate.ConfirmAsync(manager, http.RequestAborted);
+            var user = UserEndpoints.Find(manager.State, name);
+            principal = new Principal(user.Name, user.Bindings, default);
+            (caller, expiresAt) = (principal.ToCaller(manager.State, NamespacePrefix.Selected(http)), null);
+        }
+        var (verb, kind) = (http.Argument("verb"), http.Argument("kind"));
+        await Respond.JsonAsync(http, new IdentityDto
+        {
+            Name = caller.Name,
+            Namespace = caller.Namespace,
+            Roles = [.. (principal?.Bindings ?? []).Select(binding => binding.ToString())],
+            Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(one => one.ToString())],
+            Allowed = verb.Length + kind.Length == 0 ? null : caller.Has(PermissionRules.Find(verb, kind)),
+            ExpiresAt = expiresAt,
+        }, AccessJson.Wire.IdentityDto);
+    }
+}

@@ -1,0 +1,40 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>
+/// Limits failed logins by client address. Valid credentials are never charged, so a misconfigured job cannot lock out
+/// the colleagues who share its address.
+/// </summary>
+internal sealed class LoginLimiter
+{
+    public const int Burst = 20;
+
+    private const int RefillSeconds = 3;
+
+    /// <summary>Beyond this all addresses are forgotten, which bounds the memory.</summary>
+    private const int MaxAddresses = 10_000;
+
+    private readonly Dictionary<IPAddress, TokenBucket> _buckets = [];
+    private readonly Lock _gate = new();
+
+    /// <exception cref="ApiException">the address has failed too often</exception>
+    public void Charge(HttpContext http, TimeProvider time)
+    {
+        var client = ClientAddress.Group(http.Connection.RemoteIpAddress ?? IPAddress.None);
+        lock (_gate)
+        {
+            if (_buckets.Count >= MaxAddresses)
+                _buckets.Clear();
+            if (!_buckets.TryGetValue(client, out var bucket))
+                _buckets[client] = bucket = new TokenBucket(Burst, 1.0 / RefillSeconds, time);
+            if (bucket.TryTake())
+                return;
+        }
+        http.Response.Headers.RetryAfter = $"{RefillSeconds}";
+        throw new ApiException(StatusCodes.Status429TooManyRequests,
+            $"too many failed logins from this address: check the credential, and retry in {RefillSeconds} s");
+    }
+}

@@ -1,0 +1,88 @@
+using System.Runtime.CompilerServices;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>Parses role bindings, resolves them, and checks who may grant them.</summary>
+internal static class RoleBindings
+{
+    public const int MaxCount = 100;
+
+    private static readonly ConditionalWeakTable<CustomRole, AccessRole> Resolved = [];
+
+    public static AccessRole? FindRole(StateSnapshot state, string name) => BuiltInRoles.Find(name)
+        ?? (state.All(StoredKinds.Roles).TryGetValue(name, out var custom) ? Resolved.GetValue(custom, Resolve) : null);
+
+    public static AccessRole Resolve(CustomRole role) =>
+        new(role.Permissions.Select(PermissionCatalog.Find).OfType<Permission>());
+
+    public static IEnumerable<Grant> GrantsOf(StateSnapshot state, IEnumerable<RoleBinding> bindings)
+    {
+        foreach (var binding in bindings)
+            if (FindRole(state, binding.Role) is { } role)
+                yield return new Grant(role, binding.Namespace);
+    }
+
+    /// <param name="texts"><c>ROLE</c>, <c>ROLE:NAMESPACE</c> or <c>ROLE:*</c></param>
+    /// <param name="space">for a role without a namespace, unless that role is cluster-wide by default</param>
+    public static ImmutableArray<RoleBinding> Parse(IEnumerable<string?>? texts, string space)
+    {
+        ImmutableArray<RoleBinding> bindings = [.. (texts ?? []).Select(text => Parse(text ?? "", space)).Distinct()];
+        return bindings.Length <= MaxCount ? bindings : throw TooMany();
+    }
+
+    public static ApiException TooMany() => ApiException.Bad($"Roles: at most {MaxCount} role bindings are allowed");
+
+    /// <summary>Checks that the roles and namespaces exist, and that the caller holds all that they grant.</summary>
+    /// <returns>changes that refuse the transaction if one of them is changed or removed meanwhile</returns>
+    public static List<Change> RequireGrantable(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings)
+    {
+        List<Change> required = [];
+        foreach (var binding in bindings)
+        {
+            if (FindRole(state, binding.Role) is null)
+                throw ApiException.Bad($"role {binding.Role} does not exist: see swarmnet role ls");
+            RequireHeld(caller, state, [binding], $"it is part of the role {binding}");
+            if (state.All(StoredKinds.Roles).TryGetValue(binding.Role, out var role))
+                required.Add(Change.Require(role));
+            if (binding.Namespace is not (Namespaces.All or Namespaces.Default))
+                required.Add(Change.Require(state.All(StoredKinds.Namespaces).GetValueOrDefault(binding.Namespace)
+                    ?? throw ApiException.Bad(
+                        $"namespace {binding.Namespace} does not exist: create it with swarmnet namespace create")));
+        }
+        return required;
+    }
+
+    /// <summary>Nobody grants, borrows or takes away more than they hold.</summary>
+    /// <param name="reason">says why the caller needs these permissions</param>
+    public static void RequireHeld(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings, string reason)
+    {
+        foreach (var grant in GrantsOf(state, bindings))
+            RequireHeld(caller, grant, reason);
+    }
+
+    /// <inheritdoc cref="RequireHeld(Caller, StateSnapshot, IEnumerable{RoleBinding}, string)"/>
+    public static void RequireHeld(Caller caller, Grant grant, string reason)
+    {
+        if (caller.LacksOf(grant) is { } missing)
+            throw ApiException.Forbidden($"{caller.Lacks(missing, grant.Namespace)}: {reason}");
+    }
+
+    private static RoleBinding Parse(string text, string space)
+    {
+        var parts = text.Split(':', 2);
+        var binding = new RoleBinding
+        {
+            Role = parts[0],
+            Namespace = parts is [_, var named] ? named : BuiltInRoles.IsClusterWide(text) ? Namespaces.All : space,
+        };
+        if (!Namespaces.IsValid(binding.Role)
+            || !(binding.Namespace == Namespaces.All || Namespaces.IsValid(binding.Namespace)))
+            throw ApiException.Bad($"'{text}' is not a valid role binding: expected ROLE, ROLE:NAMESPACE or ROLE:*");
+        return binding is { Role: BuiltInRoles.AdminName, Namespace: not Namespaces.All }
+            ? throw ApiException.Bad("the role admin controls the nodes, so it cannot be limited to a namespace: use "
+                + $"operator:{binding.Namespace} or a custom role")
+            : binding;
+    }
+}

@@ -1,0 +1,118 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Access;
+
+internal sealed class RoleEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/roles";
+    private const int MaxRoles = 1000;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Path, ListAsync).Requires(Verb.Read, "role");
+        routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "role");
+        routes.MapGet($"{Path}/{{name}}", InspectAsync).Requires(Verb.Read, "role");
+        routes.MapPost($"{Path}/{{name}}/update", UpdateAsync).Requires(Verb.Update, "role");
+        routes.MapDelete($"{Path}/{{name}}", RemoveAsync).Requires(Verb.Delete, "role");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        IReadOnlyList<RoleDto> list =
+            [.. BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => Write(state, name))];
+        return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListRoleDto);
+    }
+
+    private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
+        http, Write(context.RequireManager(http).State, http.RouteText("name")), AccessJson.Wire.RoleDto);
+
+    private static RoleDto Write(StateSnapshot state, string name) => new()
+    {
+        Name = name,
+        BuiltIn = BuiltInRoles.Names.Contains(name),
+        Permissions = RoleBindings.FindRole(state, name) is { } role
+            ? [.. role.Permissions.Select(one => one.ToString())]
+            : throw ApiException.Missing($"role {name} not found"),
+    };
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.RoleRequestDto);
+        if (!Namespaces.IsValid(request.Name))
+            throw ApiException.Bad($"Name: a role's name has {Namespaces.Rule}");
+        var role = new CustomRole { Name = request.Name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
+        await manager.UntilAcceptedAsync(
+            state => RoleBindings.FindRole(state, role.Name) is not null
+                ? throw ApiException.Conflict($"role {role.Name} already exists")
+                : state.All(StoredKinds.Roles).Count >= MaxRoles
+                    ? throw ApiException.Conflict($"the limit of {MaxRoles} roles is reached")
+                    : [Change.Create(Changed(manager.Caller, state, role, request))],
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status201Created);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.RoleRequestDto);
+        if (request.Name.Length > 0 && request.Name != http.RouteText("name"))
+            throw ApiException.Bad("Name: a role cannot be renamed");
+        await manager.UntilAcceptedAsync(
+            state => [Change.Update(Changed(manager.Caller, state, Managed(http, state), request))],
+            http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await context.RequireManager(http).UntilAcceptedAsync(state =>
+        {
+            var role = Managed(http, state);
+            Dependents.RequireNone(state, Claim.OnRole(role.Name), $"role {role.Name}");
+            return [Change.Delete(role)];
+        }, http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private static CustomRole Managed(HttpContext http, StateSnapshot state)
+    {
+        var name = http.RouteText("name");
+        var role = state.All(StoredKinds.Roles).GetValueOrDefault(name) ?? throw (BuiltInRoles.Names.Contains(name)
+            ? ApiException.Bad($"role {name} is built in: copy it with swarmnet role create NAME --from {name}")
+            : ApiException.Missing($"role {name} not found"));
+        return Held(Caller.Of(http), role);
+    }
+
+    /// <summary>A role may be bound in any namespace, so its editor must hold its permissions in all of them.</summary>
+    private static CustomRole Held(Caller caller, CustomRole role)
+    {
+        RoleBindings.RequireHeld(
+            caller, new Grant(RoleBindings.Resolve(role), Namespaces.All), $"it is part of the role {role.Name}");
+        return role;
+    }
+
+    private static CustomRole Changed(Caller caller, StateSnapshot state, CustomRole role, RoleRequestDto request)
+    {
+        var permissions = RoleBindings.Resolve(role).Permissions.ToHashSet();
+        foreach (var name in request.From ?? [])
+            permissions.UnionWith(RoleBindings.FindRole(state, name ?? "")?.Permissions
+                ?? throw ApiException.Bad($"From: role {name} does not exist"));
+        permissions.UnionWith((request.Allow ?? []).SelectMany(PermissionRules.Parse));
+        permissions.ExceptWith((request.Remove ?? []).SelectMany(PermissionRules.Parse));
+        if (permissions.Count == 0)
+            throw ApiException.Bad($"role {role.Name} would have no permission: allow one, such as read:service");
+        return Held(caller, role with
+        {
+            Permissions = [.. PermissionCatalog.All.Where(permissions.Contains).Select(one => one.ToString())],
+        });
+    }
+}

@@ -1,0 +1,98 @@
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Oidc;
+using Orchestrator.Manager.Api.ServiceAccounts;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>A request feature: the credential of a caller that <see cref="UserAuthentication"/> has accepted.</summary>
+internal sealed record UserSession(CredentialCheck Check, Principal Principal);
+
+/// <summary>Authenticates users on the TLS listener, in the web UI and in its commands.</summary>
+internal static class UserAuthentication
+{
+    private const string BearerScheme = "Bearer ";
+
+    public static bool IsFromUser(this HttpContext http) => http.Features.Get<UserSession>() is not null;
+
+    /// <returns>empty when the request has none</returns>
+    public static string BearerToken(HttpContext http) =>
+        http.Request.Headers.Authorization.ToString() is var text
+        && text.StartsWith(BearerScheme, StringComparison.OrdinalIgnoreCase)
+            ? text[BearerScheme.Length..].Trim()
+            : "";
+
+    /// <summary>A token takes precedence over a certificate.</summary>
+    /// <returns><see cref="Caller.Anonymous"/> after a failure, which <see cref="RejectAsync"/> then reports</returns>
+    public static async ValueTask<Caller> AuthenticateAsync(
+        HttpContext http, ApiContext api, string token, X509Certificate2? certificate = null)
+    {
+        try
+        {
+            var manager = api.Manager ?? throw ApiException.Unavailable(
+                "this node is not an active manager: connect to a manager", ErrorCodes.NotManager);
+            var check = token.Length > 0 ? await CheckOfAsync(manager, token, http.RequestAborted)
+                : certificate is not null ? UserCredentials.CheckOf(CredentialDigest.Of(certificate))
+                : null;
+            if (check?.Invoke(manager.Store.Current, manager.Time.GetUtcNow()) is null)
+                api.FailedLogins.Charge(http, manager.Time);
+            if (check is null)
+                throw Unauthenticated(token.Length > 0
+                    ? "the token is not valid"
+                    : "authentication is required: use a client certificate or a bearer token");
+            // A manager that lags or is cut off would miss a revocation, or a credential that was just issued.
+            await FreshnessGate.ConfirmAsync(manager, http.RequestAborted);
+            var state = manager.Store.Current;
+            var principal = check(state, manager.Time.GetUtcNow()) ?? throw Unauthenticated(
+                $"the {(token.Length > 0 ? "token" : "client certificate")} is unknown, has expired or was revoked");
+            http.Features.Set(new UserSession(check, principal));
+            return principal.ToCaller(state, NamespacePrefix.Selected(http));
+        }
+        catch (Exception e) when (e is ApiException or ProposalException)
+        {
+            http.Features.Set(new Failure(RequestGate.ToApiError(e)!));
+            return Caller.Anonymous;
+        }
+    }
+
+    /// <summary>Counts a failed login of another kind. Above the limit, <see cref="RejectAsync"/> says so.</summary>
+    public static void CountFailure(HttpContext http, ApiContext api)
+    {
+        try
+        {
+            api.FailedLogins.Charge(http, api.Time);
+        }
+        catch (ApiException e)
+        {
+            http.Features.Set(new Failure(e));
+        }
+    }
+
+    /// <returns>null unless authentication has failed for this request</returns>
+    public static Task? RejectAsync(HttpContext http)
+    {
+        if (http.Features.Get<Failure>() is not { Error: var error })
+            return null;
+        if (error.Status == StatusCodes.Status401Unauthorized)
+            http.Response.Headers.WWWAuthenticate = "Bearer";
+        return Respond.ErrorAsync(http, error);
+    }
+
+    public static ApiException Unauthenticated(string message) => new(StatusCodes.Status401Unauthorized, message);
+
+    /// <returns>null when the text is not a token of any known kind</returns>
+    private static ValueTask<CredentialCheck?> CheckOfAsync(ManagerContext manager, string token, CancellationToken ct)
+    {
+        if (token.StartsWith(UserCredentials.TokenPrefix, StringComparison.Ordinal))
+            return new(UserCredentials.CheckOf(CredentialDigest.Of(token)));
+        if (token.StartsWith(ServiceAccountTokens.Prefix, StringComparison.Ordinal))
+            return new(ServiceAccountTokens.CheckOf(token));
+        return OidcTokens.CheckOfAsync(manager, token, ct);
+    }
+
+    private sealed record Failure(ApiException Error);
+}

@@ -1,0 +1,38 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Quotas;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Access;
+
+/// <summary>
+/// The checks that depend on a transaction's content. They apply to the changes, not the request, so they also cover
+/// rollbacks, webhooks, and services that follow a rotated secret.
+/// </summary>
+internal static class WriteAdmission
+{
+    /// <returns>the changes to propose</returns>
+    /// <exception cref="ApiException">the caller must not make them</exception>
+    public static ImmutableArray<Change> Admit(
+        ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        manager.Audit?.Describe(state, changes);
+        changes = ServicePrivileges.Admit(manager, state, changes);
+        ImagePolicy.Admit(state, changes);
+        AppliedObjectAdmission.Admit(manager.Caller, changes);
+        NetworkPolicyChecks.Admit(state, changes);
+        return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
+    }
+
+    private static ImmutableArray<Change> WithAuthor(Caller caller, StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        if (state.Access is null)
+            return changes;
+        return ImmutableArray.CreateRange(changes, change =>
+            change is { BasedOn: 0, Value: ServiceRevision { MadeBy: "" } revision }
+                ? change with { Value = revision with { MadeBy = caller.Name } }
+                : change);
+    }
+}

@@ -1,0 +1,136 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Audit;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Plugins;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Audit;
+using Orchestrator.Manager.Api.Clustering;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Metrics;
+using Orchestrator.Manager.Api.Traffic;
+using Orchestrator.Manager.Api.WebUi;
+
+namespace Orchestrator.Manager.Api;
+
+/// <summary>What the endpoints work with: this node, and the manager's side of it while it has one.</summary>
+public sealed class ApiContext : IDisposable
+{
+    private volatile ManagerContext? _manager;
+
+    /// <summary>Cancelled when the manager is another one, or none.</summary>
+    private volatile CancellationTokenSource _managing = new();
+
+    public ApiContext(ILocalNode node, RegistryClient registries)
+    {
+        (Node, Registries) = (node, registries);
+        Metrics = new MetricsReport(this);
+        Engines = new EngineDirectory(this);
+    }
+
+    public ILocalNode Node { get; }
+
+    public RegistryClient Registries { get; }
+
+    public LogLevels LogLevels { get; init; } = new();
+
+    /// <summary>Set by the host when this node becomes an active manager, null again when it stops being one.</summary>
+    public ManagerContext? Manager
+    {
+        get => _manager;
+        set
+        {
+            var (before, managing) = (_manager, _managing);
+            _manager = value;
+            if (before?.Store == value?.Store)
+                return;
+            _managing = new CancellationTokenSource();
+            managing.CancelSoon(); // whoever sets this does not wait for clients
+        }
+    }
+
+    /// <summary>Null when this host does not serve it.</summary>
+    public WebUiListener? Page { get; set; }
+
+    /// <summary>Where others reach the hooks of services on this host, <c>https://host1:9324</c>; null: nowhere.
+    /// </summary>
+    public string? HookAddress { get; set; }
+
+    /// <summary>The port of this host's TLS listener for the API; null if it has none.</summary>
+    public int? TlsPort { get; set; }
+
+    /// <summary>Whether the API is also served on a loopback port without authentication.</summary>
+    public bool HasOpenPort { get; set; }
+
+    public AuditLog? Audit { get; set; }
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Null outside of the daemon.</summary>
+    internal PluginHost? Plugins { get; set; }
+
+    internal EngineDirectory Engines { get; }
+
+    /// <summary>Held while a standalone container is placed.</summary>
+    internal SemaphoreSlim Placing { get; } = new(1);
+
+    internal LoginLimiter FailedLogins { get; } = new();
+
+    internal TlsInfoMapper TlsInfo { get; } = new();
+
+    internal MetricsReport Metrics { get; }
+
+    internal TrafficCache Traffic { get; } = new();
+
+    /// <summary>The daemon ends: answers without an end would hold it up.</summary>
+    public void EndStreams() => _managing.CancelSoon();
+
+    public void Dispose()
+    {
+        Metrics.Dispose();
+        Engines.Dispose();
+        Placing.Dispose();
+        Traffic.Dispose();
+        _managing.Dispose();
+    }
+
+    /// <summary>The manager on behalf of the request's caller; null unless this node is an active manager.</summary>
+    /// <exception cref="ApiException">the request's namespace does not exist</exception>
+    internal ManagerContext? ManagerFor(HttpContext http)
+    {
+        if (Manager is not { } manager)
+            return null;
+        var caller = Caller.Of(http);
+        if (caller.Namespace != Namespaces.Default
+            && !manager.Store.Current.All(StoredKinds.Namespaces).ContainsKey(caller.Namespace))
+            throw ApiException.Bad($"namespace {caller.Namespace} does not exist: see swarmnet namespace ls");
+        return manager.For(http) with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort };
+    }
+
+    /// <exception cref="ApiException">this node is not an active manager</exception>
+    internal ManagerContext RequireManager(HttpContext http) =>
+        ManagerFor(http) ?? throw NodeRefusals.NotManager(Node.Status);
+
+    /// <summary>
+    /// For an answer that goes on. Nothing new comes to a node that is no manager any more, so the connection breaks
+    /// then: an answer that ended properly would be taken for complete, and its client would not ask another manager.
+    /// </summary>
+    /// <exception cref="ApiException">this node is not an active manager</exception>
+    internal async Task WhileManagerAsync(HttpContext http, Func<ManagerContext, CancellationToken, Task> answer)
+    {
+        var managing = _managing; // first: it may be too old for the manager, but never too new
+        var manager = RequireManager(http);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, managing.Token);
+        try
+        {
+            await answer(manager, stop.Token);
+        }
+        catch (OperationCanceledException) when (managing.IsCancellationRequested)
+        {
+            http.Abort();
+        }
+    }
+}

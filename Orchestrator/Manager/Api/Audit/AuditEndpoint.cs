@@ -1,0 +1,112 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Audit;
+
+/// <summary>Searches the audit logs of all managers, or of one node. Without a quorum it still reads its own.</summary>
+internal sealed class AuditEndpoint(ApiContext context)
+{
+    private static readonly Permission Read = new(Verb.Read, "audit");
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+
+    private static readonly string[] Results =
+    [
+        AuditEntry.Ok, AuditEntry.Failed, AuditEntry.Denied, AuditEntry.Started, AuditEntry.Aborted, AuditEntry.Dropped,
+    ];
+
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes.MapGet("/swarmnet/v1/audit", SearchAsync).AnswersAlways().Requires(Read.Verb, Read.Kind);
+
+    private async Task SearchAsync(HttpContext http)
+    {
+        var query = QueryOf(http);
+        // An earlier namespace of this name belonged to another team.
+        if (!Caller.Of(http).Has(Read, Namespaces.All) && query.Namespace != Namespaces.Default
+            && context.Manager?.Store.Current.All(StoredKinds.Namespaces).GetValueOrDefault(query.Namespace) is { } row
+            && !(query.Since > row.Meta.CreatedAt))
+            query = query with { Since = row.Meta.CreatedAt };
+        var (self, named) = (context.Node.Status.NodeId, http.Argument("node"));
+        var manager = named.Length > 0 ? context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)
+            : context.Manager;
+        Node[] nodes = named.Length > 0
+            ? [Lookups.Node(manager!.Store.Current, named)]
+            : [.. manager?.Store.Current.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager) ?? []];
+        List<Task<AuditResultDto>> searches =
+            [.. nodes.Where(node => node.Id != self).Select(node => AskAsync(manager!, node, query, http))];
+        if (context.Audit is { } own && (named.Length == 0 || nodes[0].Id == self))
+            searches.Add(ReadOwnAsync());
+        var parts = await Task.WhenAll(searches);
+        await Respond.JsonAsync(http, new AuditResultDto
+        {
+            Entries = [.. parts.SelectMany(part => part.Entries).OrderBy(entry => entry.Time).TakeLast(query.Limit)],
+            Warnings = [.. parts.SelectMany(part => part.Warnings)],
+        }, AccessJson.Wire.AuditResultDto);
+
+        async Task<AuditResultDto> ReadOwnAsync() =>
+            Write(context.Node.Engine.Hostname, await own.SearchAsync(query, http.RequestAborted));
+    }
+
+    private static AuditStreamRequest QueryOf(HttpContext http)
+    {
+        var (caller, result, limit) = (Caller.Of(http), http.Argument("result"), http.Number("limit", "limit"));
+        if (result.Length > 0 && !Results.Contains(result))
+            throw ApiException.Bad($"result: unknown value '{result}': use one of {string.Join(", ", Results)}");
+        if (limit is 0 or > AuditStreamRequest.MaxLimit)
+            throw ApiException.Bad($"limit must be from 1 to {AuditStreamRequest.MaxLimit}");
+        var query = new AuditStreamRequest
+        {
+            Since = http.Moment("since"),
+            Until = http.Moment("until"),
+            User = http.Argument("user"),
+            Namespace = NamespacePrefix.Selected(http) is null && caller.Has(Read, Namespaces.All)
+                ? ""
+                : caller.Namespace,
+            Result = result,
+            Text = http.Argument("search"),
+        };
+        return limit is { } count ? query with { Limit = (int)count } : query;
+    }
+
+    private static async Task<AuditResultDto> AskAsync(
+        ManagerContext manager, Node node, AuditStreamRequest query, HttpContext http)
+    {
+        using var timeout = new CancellationTokenSource(Timeout, manager.Time);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
+        try
+        {
+            await using var stream = await manager.Streams.OpenAsync(node.Id, query, life.Token);
+            List<AuditEntry> entries = [];
+            while (entries.Count < query.Limit
+                && await FrameStream.ReadFrameAsync<AuditEntry>(stream, FrameLimits.Stats, life.Token) is { } entry)
+                entries.Add(entry);
+            return Write(node.Description.Hostname, entries);
+        }
+        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
+            || (e is OperationCanceledException && timeout.IsCancellationRequested))
+        {
+            var reason = e is OperationCanceledException ? $"no response within {Timeout.TotalSeconds:0} s" : e.Message;
+            return new() { Warnings = [$"the entries of node {node.Description.Hostname} are missing: {reason}"] };
+        }
+    }
+
+    private static AuditResultDto Write(string node, IEnumerable<AuditEntry> entries) => new()
+    {
+        Entries =
+        [
+            .. entries.Select(entry => new AuditEntryDto
+            {
+                Time = entry.Time, Node = node, User = entry.User, From = entry.From, Namespace = entry.Namespace,
+                Action = entry.Action, Target = entry.Target, Request = entry.Request, Result = entry.Result,
+                Status = entry.Status,
+            }),
+        ],
+    };
+}

@@ -1,0 +1,94 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+
+namespace Orchestrator.Manager.Api.Audit;
+
+/// <summary>Names the stored objects that a request acts on. Pure.</summary>
+internal static class AuditNames
+{
+    /// <summary>More would exceed the length of an entry's target.</summary>
+    private const int MaxObjects = 100;
+
+    /// <summary>
+    /// The changed objects of the permission's kind, with their changes to permissions. Objects that merely follow,
+    /// such as the services of a rotated secret, are left out.
+    /// </summary>
+    /// <returns>null if there are none</returns>
+    public static string? OfChanges(Permission permission, StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        var tables = TablesOf(permission);
+        var names = changes.Where(change => change.Kind != ChangeKind.Require && tables.Contains(change.Table))
+            .Select(change => Describe(state, change)).Where(text => text.Length > 0).Distinct().Take(MaxObjects)
+            .Order(StringComparer.Ordinal).ToList();
+        return names.Count > 0 ? string.Join(", ", names) : null;
+    }
+
+    /// <returns>null unless the text is the full ID of an object of the permission's kind</returns>
+    public static string? OfId(Permission permission, StateSnapshot state, string id) => TablesOf(permission)
+        .Select(table => NameIn(state, StoredKinds.Of(table).Find(state, id))).FirstOrDefault(name => name is not null);
+
+    public static string? NameOf(IStoreObject? value) => value switch
+    {
+        Service service => service.Spec.Name,
+        SwarmNetwork network => network.Spec.Name,
+        ServiceNameRecord name => name.Spec.Name,
+        TaskFile file => file.Name,
+        Volume volume => EngineNames.Plain(volume.Name),
+        VolumeMove move => string.Join(", ", move.Volumes.Select(EngineNames.Plain)),
+        Node node => node.Description.Hostname,
+        ServiceAccount account => account.Name,
+        User or Hook or StandaloneContainer => value.UniqueName,
+        ClusterNamespace or CustomRole or IdentityProvider or PageToken or ServiceHook => value.Key,
+        _ => null,
+    };
+
+    private static Table[] TablesOf(Permission permission) => permission.Kind switch
+    {
+        "access-settings" => [Table.AccessSettings],
+        "container" => [Table.Standalones],
+        "event-webhook" => [Table.Hooks],
+        "placement" => [Table.Tasks],
+        _ =>
+        [
+            .. StoredKinds.All
+                .Where(kind => kind.Name.Replace(' ', '-').Equals(permission.Kind, StringComparison.OrdinalIgnoreCase))
+                .Select(kind => kind.Table),
+        ],
+    };
+
+    private static string Describe(StateSnapshot state, Change change)
+    {
+        var old = StoredKinds.Of(change.Table).Find(state, change.Key);
+        var (before, after) = (PolicyOf(old), PolicyOf(change.Value ?? old));
+        string?[] words =
+        [
+            NameIn(state, change.Value ?? old),
+            .. after.Except(before).Select(added => $"+{added}"),
+            .. before.Except(after).Select(removed => $"-{removed}"),
+        ];
+        return string.Join(' ', words.OfType<string>());
+    }
+
+    /// <summary>The entry of a cluster-wide request has no namespace, so its names are qualified.</summary>
+    private static string? NameIn(StateSnapshot state, IStoreObject? value) => value switch
+    {
+        ServiceTask task => NameIn(state, state.Service(task.ServiceId)),
+        ServiceHook hook when state.Service(hook.ServiceId) is { } service => $"{hook.Key} of {service.Spec.Name}",
+        INamespaced own when state.Scope is null && NameOf(value) is { } name =>
+            Namespaces.Qualify(own.Namespace, name),
+        _ => NameOf(value),
+    };
+
+    private static IEnumerable<string> PolicyOf(IStoreObject? value) => value switch
+    {
+        IRoleHolder holder => holder.RoleBindings.Select(binding => binding.ToString()),
+        CustomRole role => role.Permissions.Select(permission => permission.Replace(' ', ':')),
+        AccessSettings settings => settings.Addresses.Concat(settings.AllowedRegistries),
+        SwarmNetwork network => network.SharedWith.Select(Namespaces.FromStored),
+        ClusterNamespace { Quota: var quota, Queue: var queue } => new[]
+        {
+            $"nanocpus={quota.NanoCpus}", $"memory={quota.MemoryBytes}", $"tasks={quota.Tasks}", $"ports={quota.Ports}",
+        }.Where(limit => !limit.EndsWith('=')).Concat(queue?.Describe() ?? []),
+        _ => [],
+    };
+}

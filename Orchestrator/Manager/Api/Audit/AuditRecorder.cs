@@ -1,0 +1,169 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Audit;
+
+/// <summary>
+/// The outermost middleware of a listener. It records changes, sessions, reads of keys and files, and denials, just
+/// before the response starts. A streamed response can still fail, so it is recorded when it ends.
+/// </summary>
+/// <param name="hasSecretPaths">the listener's credential is in the path, and its denial is a 404</param>
+internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
+{
+    /// <summary>The browser's address, on the requests of a command of the web UI.</summary>
+    public const string FromHeader = "X-Swarmnet-From";
+
+    private const int MaxText = 500;
+    private const int SocketLevel = 1;
+    private const int PeerCredentials = 17;
+
+    /// <summary>A power of two. Callers share buckets, which bounds the memory.</summary>
+    private const int Buckets = 1024;
+
+    /// <summary>By caller, for requests that changed nothing: they must not push other entries out.</summary>
+    private readonly ConcurrentDictionary<int, TokenBucket> _failures = new();
+
+    public static string ClientOf(HttpContext http)
+    {
+        if (http.Request.Headers.TryGetValue(FromHeader, out var from) && http.Connection.RemoteIpAddress is null
+            && RawConnection.KindOf(http) == ApiSocketKind.Own
+            && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
+            && IPAddress.TryParse(from.ToString(), out var browser))
+            return browser.ToString();
+        return http.Features.Get<RawConnection>() is { } connection ? connection.Peer ??= PeerOf(http) : PeerOf(http);
+    }
+
+    public async Task InvokeAsync(HttpContext http)
+    {
+        var target = new AuditTarget(http, self => Record(http, self));
+        http.Features.Set(target);
+        http.Response.OnStarting(static state =>
+        {
+            var started = (HttpContext)state;
+            if (started.Response.ContentLength is not null || IsSession(started, started.Response.StatusCode))
+                started.Features.Get<AuditTarget>()?.Complete();
+            return Task.CompletedTask;
+        }, http);
+        try
+        {
+            await next(http);
+        }
+        finally
+        {
+            target.Complete();
+        }
+    }
+
+    private void Record(HttpContext http, AuditTarget target)
+    {
+        if (api.Audit is not { } log)
+            return;
+        var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
+        var status = target.IsHijacked ? StatusCodes.Status101SwitchingProtocols : http.Response.StatusCode;
+        var isAnonymous = caller == Caller.Anonymous;
+        var result = ResultOf(http, target, status, isAnonymous);
+        if (target.IsDryRun || !IsRecorded(permission, http, result))
+            return;
+        var isFailure = result is AuditEntry.Denied or AuditEntry.Failed
+            || (result == AuditEntry.Aborted && target is { Name: null, HasProposed: false });
+        if (isFailure && !_failures.GetOrAdd(
+            caller.Name.GetHashCode(StringComparison.Ordinal) & (Buckets - 1),
+            _ => new TokenBucket(burst: 500, perSecond: 1, api.Time)).TryTake())
+        {
+            log.CountDropped();
+            return;
+        }
+        // An anonymous path may be a secret URL that was sent to the wrong port.
+        var hidesPath = isAnonymous || hasSecretPaths;
+        var path = hidesPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
+        log.Append(new AuditEntry
+        {
+            Time = api.Time.GetUtcNow(),
+            User = caller.Name,
+            From = ClientOf(http),
+            Namespace = !isAnonymous && permission is not null && caller.HasRoleIn(caller.Namespace)
+                && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission)) ? caller.Namespace : "",
+            Action = permission?.ToString() ?? "",
+            Target = Clean(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
+            Request = Clean($"{http.Request.Method} {path}"),
+            Result = result,
+            Status = result == AuditEntry.Aborted ? 0 : status,
+        });
+    }
+
+    private static bool IsSession(HttpContext http, int status) =>
+        status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method));
+
+    private string ResultOf(HttpContext http, AuditTarget target, int status, bool isAnonymous)
+    {
+        if (status is 401 or 403 || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths)))
+            return AuditEntry.Denied;
+        if (IsSession(http, status))
+            return AuditEntry.Started;
+        if (status >= 400 || target.HasFailed)
+            return AuditEntry.Failed;
+        if (http.RequestAborted.IsCancellationRequested)
+            return AuditEntry.Aborted;
+        return target.StartsOperation ? AuditEntry.Started : AuditEntry.Ok;
+    }
+
+    /// <summary>IDs are resolved within the request's namespace, whose operators can read the entry.</summary>
+    private string RequestedName(HttpContext http, AuditTarget target)
+    {
+        var text = RequestedNames.OfUrl(http);
+        if (text.Length == 0)
+            return target.Requested;
+        if (api.Manager is not { } manager || http.RequiredPermission() is not { } permission)
+            return text;
+        return AuditNames.OfId(permission, manager.For(http).State, text) ?? text;
+    }
+
+    private static bool IsRecorded(Permission? permission, HttpContext http, string result) => permission switch
+    {
+        { Kind: "web-ui-file" } => false, // the sign-in form is the response to a 401
+        _ when result == AuditEntry.Denied => true,
+        null or { Kind: "command" } or { Verb: Verb.Plan } => false, // a command's own requests are recorded
+        { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(http.Request.Method) =>
+            result != AuditEntry.Ok, // without an upgrade, these routes only name the task
+        { Verb: Verb.Read, Kind: var kind } => kind is "join-token" or "encryption-key" or "container-file",
+        // Polling a drain or the cluster's backups needs the permission of the change, but changes nothing.
+        { Kind: "node" or "backup" } when HttpMethods.IsGet(http.Request.Method) => false,
+        { Kind: "backup" } => !http.Request.Path.StartsWithSegments("/swarmnet/v1/cluster-backup/snapshots"),
+        _ => true,
+    };
+
+    /// <summary>The text comes from a client and is shown in terminals.</summary>
+    private static string Clean(string text) =>
+        text.Length <= MaxText && !text.AsSpan().ContainsAnyExceptInRange(' ', '~')
+        ? text
+        : string.Concat(text.Take(MaxText).Select(c => c is >= ' ' and <= '~' ? c : '?'));
+
+    private static string PeerOf(HttpContext http) =>
+        http.Connection.RemoteIpAddress is { } address ? ClientAddress.Plain(address).ToString()
+        : RawConnection.KindOf(http) != ApiSocketKind.Own ? "task socket"
+        : UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}"
+        : "socket";
+
+    private static uint? UserIdOf(Socket? socket)
+    {
+        Span<byte> credentials = stackalloc byte[12]; // pid, uid, gid
+        try
+        {
+            return socket?.GetRawSocketOption(SocketLevel, PeerCredentials, credentials) == credentials.Length
+                ? BinaryPrimitives.ReadUInt32LittleEndian(credentials[4..])
+                : null;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+}

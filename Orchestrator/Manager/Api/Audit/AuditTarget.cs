@@ -1,0 +1,58 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+
+namespace Orchestrator.Manager.Api.Audit;
+
+/// <summary>A request feature: the object that the request acts on, by name, since paths often hold ids.</summary>
+/// <param name="record">writes the request's entry</param>
+internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> record)
+{
+    private int _isComplete;
+
+    /// <summary>Set by a handler whose target follows neither from its changes nor from its request.</summary>
+    public string? Name { get; set; }
+
+    /// <summary>The objects of the request's transaction.</summary>
+    public string? Changed { get; private set; }
+
+    /// <summary>The name in the request's body.</summary>
+    public string Requested { get; set; } = "";
+
+    public bool IsDryRun { get; set; }
+
+    public bool HasProposed { get; private set; }
+
+    /// <summary>The request begins a backup, restore or move, which can still fail after the response.</summary>
+    public bool StartsOperation { get; private set; }
+
+    /// <summary>The handler has taken over the connection, so the response has no status.</summary>
+    public bool IsHijacked { get; private set; }
+
+    /// <summary>The request failed although its status says otherwise.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <inheritdoc cref="HasFailed"/>
+    public static void Fail(HttpContext http) => http.Features.Get<AuditTarget>()?.HasFailed = true;
+
+    public void Hijacked()
+    {
+        IsHijacked = true;
+        Complete();
+    }
+
+    /// <summary>Records the request, unless it was recorded already.</summary>
+    public void Complete()
+    {
+        if (Interlocked.Exchange(ref _isComplete, 1) == 0)
+            record(this);
+    }
+
+    public void Describe(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        HasProposed = true;
+        StartsOperation = changes.Any(change => change is { BasedOn: 0, Value: BackupRun or VolumeMove });
+        if (request.RequiredPermission() is { } permission)
+            Changed = AuditNames.OfChanges(permission, state, changes) ?? Changed;
+    }
+}

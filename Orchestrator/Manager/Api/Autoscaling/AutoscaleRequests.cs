@@ -1,0 +1,54 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Leader.Autoscaling;
+
+namespace Orchestrator.Manager.Api.Autoscaling;
+
+/// <summary>What a request to create or update a service means for its autoscaling. Pure.</summary>
+internal static class AutoscaleRequests
+{
+    /// <summary>An update that enables autoscaling without a count starts from the present one, not from 1.</summary>
+    public static void KeepCount(ServiceSpecDto sent, StateSnapshot state, Service stored)
+    {
+        if (sent.Labels?.ContainsKey(AutoscaleOptions.Policy.Label) == true
+            && stored.Spec.Mode.Kind == ModeKind.Replicated
+            && sent.Mode is null or { Replicated.Replicas: null } or
+                { Replicated: null, Global: null, ReplicatedJob: null, GlobalJob: null })
+            sent.Mode = (sent.Mode ?? new()) with { Replicated = new() { Replicas = state.ReplicasOf(stored) } };
+    }
+
+    /// <param name="state">before the spec is stored</param>
+    public static IEnumerable<string> Warnings(ServiceSpec spec, StateSnapshot state)
+    {
+        var changesCount = state.ServiceNamed(spec.Name) is { } old && state.PolicyOf(old) is not null
+            && state.ReplicasOf(old) != spec.Mode.Replicas;
+        if (AutoscaleOptions.Of(spec) is not { } policy)
+        {
+            // Docker's client drops the extension x-swarmnet-autoscale from a Compose file.
+            if (changesCount)
+                yield return $"service {spec.Name} is no longer autoscaled, and its count changes to "
+                    + $"{spec.Mode.Replicas}: the update lacks the label {AutoscaleOptions.Policy.Label}";
+            yield break;
+        }
+        // The API cannot tell "docker service scale" from a deploy, which must not fail.
+        if (changesCount)
+            yield return $"service {spec.Name} is autoscaled, so the requested count of {spec.Mode.Replicas} has no "
+                + $"effect: change min and max in the label {AutoscaleOptions.Policy.Label}, or remove it";
+        if (policy.HasQuery && PrometheusUrl.Of(state.Cluster?.Spec) is null)
+            yield return "the autoscaling query has no data until an administrator runs swarmnet update "
+                + "--prometheus-url URL";
+        if (policy.Targets.FirstOrDefault(one => one is { Metric: AutoscaleMetric.Cpu, IsPercent: false }) is { } cpu
+            && state.Nodes.Count > 0
+            && state.Nodes.Values.All(node => node.Description.Resources.NanoCpus < cpu.Value * 1e9))
+            yield return "the autoscaling target for cpu is a number of cores that no node has: add % for a percentage";
+        var limits = spec.Template.TotalLimits();
+        foreach (var target in policy.Targets.Where(one => one.Metric is AutoscaleMetric.Cpu or AutoscaleMetric.Memory))
+        {
+            var limit = target.Metric == AutoscaleMetric.Cpu ? limits?.NanoCpus / 1e9 : limits?.MemoryBytes;
+            if (limit > 0 && target.PerTask(spec) * (1 + policy.Up.Tolerance) >= limit)
+                yield return $"the autoscaling target for {AutoscaleSyntax.KeyOf(target.Metric)} never scales up, "
+                    + "because the tasks' limit keeps them within its tolerance: lower the target, or raise the limit";
+        }
+    }
+}

@@ -1,0 +1,100 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Autoscaling;
+using Orchestrator.Control.Quotas;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Leader.Autoscaling;
+
+namespace Orchestrator.Manager.Api.Autoscaling;
+
+/// <summary>The stored decisions, and the metrics as any manager can read them now.</summary>
+internal static class AutoscalingExplanation
+{
+    /// <returns>null unless the service is autoscaled</returns>
+    public static async Task<AutoscalingDto?> ReadAsync(
+        ManagerContext manager, StateSnapshot state, Service service, CancellationToken ct)
+    {
+        if (state.PolicyOf(service) is not { } policy)
+            return null;
+        var (current, query) = ((int)state.ReplicasOf(service), QueryResult.Failed(""));
+        if (policy.HasQuery && current > 0)
+        {
+            using var client = new PrometheusClient(manager.Time);
+            query = await client.QueryAsync(state.Cluster?.Spec, AutoscaleOptions.Query.Of(service.Spec), ct);
+        }
+        var usage = manager.Usage is null ? UsageSnapshot.Empty : await manager.Usage.ReadAsync(ct);
+        MetricVerdict[] metrics = current == 0 ? []
+            : [.. ServiceReadings.Of(state, service, usage, query, manager.Time.GetUtcNow())
+                .Select(reading => reading.Judge(policy, current))];
+        var prediction = ForecastExplanation.Of(manager.History, state, service, manager.Time.GetUtcNow());
+        return new AutoscalingDto
+        {
+            Min = policy.Min,
+            Max = policy.Max,
+            Replicas = current,
+            Metrics = [.. metrics.Select(Write)],
+            Prediction = prediction,
+            Note = state.IsIdle(service) ? IdleNote(state, service)
+                : metrics.Length == 0 ? null
+                : prediction?.Replicas is { } floor && floor > metrics.Max(metric => metric.Replicas)
+                    ? $"the forecast needs {floor}"
+                : NoteOf(state, service, policy, metrics),
+            Decisions = [.. (state.AutoscalerOf(service.Id)?.Decisions ?? []).Select(Write)],
+        };
+    }
+
+    private static string IdleNote(StateSnapshot state, Service service) =>
+        QuotaHeadroom.MaxReplicas(state, service) > 0
+            ? "idle: the next request starts a task"
+            : "idle, and the namespace's quota allows no task for the next request";
+
+    private static string? NoteOf(StateSnapshot state, Service service, AutoscalePolicy policy, MetricVerdict[] metrics)
+    {
+        var (current, desired) = ((int)state.ReplicasOf(service), metrics.Max(metric => metric.Replicas));
+        if (desired > current)
+            return current == policy.Max ? "the maximum is reached"
+                : QuotaHeadroom.MaxReplicas(state, service) <= current ? "the namespace's quota allows no more tasks"
+                : Waiting("up", policy.Up);
+        return current <= Math.Max(policy.Min, 1) ? null
+            : metrics.Any(metric => metric.Problem.Length > 0) ? "no scaling down while data is missing"
+            : desired == current ? null
+            : service.UpdateStatus is { IsUnderWay: true } ? "no scaling down during an update"
+            : Waiting("down", policy.Down);
+    }
+
+    private static string Waiting(string direction, ScalingRules rules) =>
+        rules.Select == RateSelection.Disabled ? $"scaling {direction} is disabled"
+        : rules.Window == TimeSpan.Zero ? $"scaling {direction} follows as the {direction}-rate allows"
+        : $"scaling {direction} follows once that has been needed for "
+            + $"{DurationSyntax.Format(Wire.Nanoseconds(rules.Window))} ({direction}-window)";
+
+    private static AutoscalingMetricDto Write(MetricVerdict metric) => new()
+    {
+        Name = AutoscaleSyntax.KeyOf(metric.Metric),
+        Value = metric.Value,
+        Target = metric.Target,
+        IsPercent = metric.IsPercent,
+        Replicas = metric.Replicas,
+        Problem = Wire.OrNull(metric.Problem),
+        Message = ScalingText.Of(metric),
+    };
+
+    private static AutoscalingDecisionDto Write(ScalingDecision decision) => new()
+    {
+        At = decision.At,
+        From = decision.From,
+        To = decision.To,
+        Desired = decision.Desired,
+        Cause = decision.Cause.ToString().ToLowerInvariant(),
+        LimitedBy = decision.Limit switch
+        {
+            ScalingLimit.None => null,
+            ScalingLimit.MissingData => "missing-data",
+            var limit => limit.ToString().ToLowerInvariant(),
+        },
+        Metrics = [.. decision.Metrics.Select(Write)],
+        Message = decision.Message,
+    };
+}

@@ -1,0 +1,86 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Doctor;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>Finds the data that the backups do not protect. Pure.</summary>
+internal static class BackupCoverage
+{
+    private const int MaxNames = 20;
+
+    /// <summary>Never errors, because a volume may not need a backup.</summary>
+    public static IEnumerable<Finding> Of(StateSnapshot state)
+    {
+        var catalog = new BackupCatalog(state);
+        List<Volume> withoutPolicy = [], unsaved = [], local = [];
+        var volumes = state.Volumes.Values.Where(copy => copy is { IsActive: true, IsCreated: true });
+        foreach (var copy in volumes.DistinctBy(copy => copy.Name))
+        {
+            var last = catalog.BackupsOf(copy.Namespace, copy.PlainName)
+                .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
+            if (catalog.PolicyOf(copy.Namespace, copy.PlainName) is null)
+                withoutPolicy.Add(copy);
+            else if (last is null)
+                unsaved.Add(copy);
+            else if (last.Settings.Repository.IsFolder && !last.IsOnNetworkStorage && last.NodeId == copy.NodeId)
+                local.Add(copy);
+        }
+        const string Loss = "the data is lost with its node or disk";
+        const string Policy = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
+            + "--secret-key-secret NAME";
+        if (withoutPolicy.Count > 0)
+            yield return Warn(withoutPolicy, "no backup", Loss, $"{Policy} --schedule @daily ");
+        if (unsaved.Count > 0)
+            yield return Warn(unsaved, "a policy, but no backup yet", Loss, "");
+        if (local.Count > 0)
+            yield return Warn(local, "a backup only in a folder on the same host",
+                "the backup is lost with the host, unless the folder is shared or copied", $"{Policy} ");
+    }
+
+    /// <summary>About the volumes of the same tasks that a backup of these does not save at the same time.</summary>
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, string space, IEnumerable<string> volumes)
+    {
+        var (catalog, siblings) = (new BackupCatalog(state), new VolumeSiblings(state, space));
+        foreach (var volume in volumes.Take(MaxNames))
+            foreach (var other in siblings.Of(volume).Where(other => catalog.PolicyOf(space, other) is null))
+                yield return $"the tasks of volume {volume} also write to volume {other}, which has no backup policy. "
+                    + $"To save it too: swarmnet volume backup --like {volume} {BackupCatalog.Arguments(space, other)}";
+    }
+
+    /// <summary>For a policy that was just set.</summary>
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupPolicy policy)
+    {
+        if (policy.IsCluster)
+            return [];
+        var (catalog, siblings) = (new BackupCatalog(state), new VolumeSiblings(state, policy.Namespace));
+        var volumes = catalog.VolumesOf(policy).DefaultIfEmpty(policy.Volume).Take(MaxNames).ToArray();
+        var others = volumes.SelectMany(siblings.Of).Select(other => catalog.PolicyOf(policy.Namespace, other))
+            .OfType<BackupPolicy>().DistinctBy(other => other.Key);
+        return WarningsOf(state, policy.Namespace, volumes)
+            .Concat(others.Select(other => MismatchOf(policy, other)).OfType<string>());
+    }
+
+    private static string? MismatchOf(BackupPolicy policy, BackupPolicy other)
+    {
+        if (policy.Settings.Consistency != BackupConsistency.Stop
+            || other.Settings.Consistency != BackupConsistency.Stop)
+            return $"the same tasks write to volume {other.Volume}, which is saved at a different time: only volumes "
+                + "with --consistency stop are saved together";
+        if ((policy.Schedule, policy.TimeZone, policy.Settings.Retention)
+            != (other.Schedule, other.TimeZone, other.Settings.Retention))
+            return $"volume {other.Volume} is saved in the same stop, but has another schedule or retention: each "
+                + "schedule saves both volumes, and a snapshot stays while either policy keeps it";
+        return null;
+    }
+
+    private static Finding Warn(List<Volume> volumes, string what, string why, string flags)
+    {
+        var names = string.Join(
+            ", ", volumes.Take(MaxNames).Select(copy => Namespaces.Qualify(copy.Namespace, copy.PlainName)));
+        var more = volumes.Count > MaxNames ? $" and {volumes.Count - MaxNames} more" : "";
+        return new(Severity.Warn, BackupDiagnosis.Check,
+            volumes.Count == 1 ? $"volume {names} has {what}" : $"volumes {names}{more} have {what}", why,
+            $"swarmnet volume backup {flags}{EngineNames.Arguments(volumes[0].Name)}");
+    }
+}

@@ -1,0 +1,111 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Leader.Backups;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>The backup checks of <c>doctor</c>, and the warnings about a policy that was just set.</summary>
+internal static class BackupDiagnosis
+{
+    public const string Check = "backups";
+
+    private const int MaxFindings = 20;
+    private const int MaxCheckedNodes = 50;
+
+    private static readonly TimeSpan CheckLimit = TimeSpan.FromSeconds(3);
+
+    public static async Task<IEnumerable<Finding>> RunAsync(
+        ManagerContext manager, StateSnapshot state, CancellationToken ct)
+    {
+        var catalog = new BackupCatalog(state);
+        var missing = await MissingProgramsAsync(manager, state, catalog.Policies, ct);
+        return missing.Select(text => new Finding(
+                Severity.Error, Check, text, "backups and restores on this node fail", "install it on that node"))
+            .Concat(Of(state, manager.Time.GetUtcNow())).Take(MaxFindings).Concat(BackupCoverage.Of(state));
+    }
+
+    public static IEnumerable<Finding> Of(StateSnapshot state, DateTimeOffset now)
+    {
+        var catalog = new BackupCatalog(state);
+        foreach (var policy in catalog.Policies)
+        {
+            if (!catalog.VolumesOf(policy).Any())
+                yield return new(Severity.Warn, Check,
+                    $"the backup policy of {BackupCatalog.Describe(policy.Namespace, policy.Volume)} covers no volume",
+                    "nothing is backed up",
+                    $"check the name with swarmnet volume ls{Namespaces.Flag(policy.Namespace)}, or remove the policy: "
+                    + $"swarmnet volume backup --rm {BackupCatalog.Arguments(policy.Namespace, policy.Volume)}");
+            foreach (var status in catalog.StatusOf(policy, now))
+            {
+                var subject = BackupCatalog.Describe(policy.Namespace, status.Volume);
+                var command = $"swarmnet volume backup {BackupCatalog.Arguments(policy.Namespace, status.Volume)}";
+                var last = status.LastBackup is { } time
+                    ? FormattableString.Invariant($"the last good backup is from {time.UtcDateTime:u}")
+                    : "there is no good backup";
+                if (status.Error is not null || status.Overdue)
+                    yield return new(status.Overdue ? Severity.Error : Severity.Warn, Check,
+                        $"the backup of {subject} " + (!status.Overdue ? "failed"
+                            : status.Error is null ? "is overdue" : "is overdue, and failed")
+                        + (status.Error is null ? "" : $": {status.Error}"),
+                        last, $"see {command} --show, fix the cause, and run {command}");
+                else if (status.Warning is { } warning)
+                    yield return new(Severity.Warn, Check, $"the backup of {subject} had a warning: {warning}", last,
+                        $"see {command} --show");
+            }
+        }
+    }
+
+    public static async Task<IEnumerable<string>> WarningsAsync(
+        ManagerContext manager, StateSnapshot state, BackupPolicy policy, CancellationToken ct)
+    {
+        List<string> warnings = [.. await MissingProgramsAsync(manager, state, [policy], ct)];
+        var volumes = new BackupCatalog(state).VolumesOf(policy).ToArray();
+        if (volumes.Length == 0)
+            warnings.Add($"no volume {policy.Volume} exists yet; the policy applies once a task has created it");
+        warnings.AddRange(volumes.Where(name => BackupCatalog.ActiveCopies(state, policy.Namespace, name).Length > 1)
+            .Select(RunTransitions.SeveralCopies));
+        if (policy.Settings.Repository.IsFolder)
+            warnings.Add($"{policy.Settings.Repository.Location} is a folder on "
+                + (policy.IsCluster ? "the leader" : "the volume's node")
+                + ". Unless it is a shared mount, each node has its own, and the backups are lost with the node");
+        if (policy.Settings.Consistency == BackupConsistency.Live)
+            warnings.Add("a live copy of a database may be unusable: prefer --consistency stop, or a dump --command");
+        warnings.AddRange(BackupCoverage.WarningsOf(state, policy));
+        return warnings;
+    }
+
+    /// <summary>Nodes that do not respond in time are left out: other checks report them.</summary>
+    private static async Task<IEnumerable<string>> MissingProgramsAsync(
+        ManagerContext manager, StateSnapshot state, IEnumerable<BackupPolicy> policies, CancellationToken ct)
+    {
+        var catalog = new BackupCatalog(state);
+        var nodes = policies.SelectMany(policy => policy.IsCluster
+                ? state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager)
+                : catalog.VolumesOf(policy)
+                    .SelectMany(name => BackupCatalog.ActiveCopies(state, policy.Namespace, name))
+                    .Select(copy => state.Node(copy.NodeId)).OfType<Node>())
+            .Where(node => node.IsReady).DistinctBy(node => node.Id).Take(MaxCheckedNodes);
+        return (await Task.WhenAll(nodes.Select(CheckAsync))).OfType<string>();
+
+        async Task<string?> CheckAsync(Node node)
+        {
+            if (RunTransitions.ProblemOf(node, node.Description.Hostname) is { } problem)
+                return problem;
+            using var timeout = new CancellationTokenSource(CheckLimit, manager.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+            try
+            {
+                var result = await new ResticExchange(manager.Streams, manager.Time)
+                    .RunAsync(node.Id, new ResticStreamRequest { Operation = ResticOperation.Check }, either.Token);
+                return result.Error.Length > 0
+                    ? $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}"
+                    : null;
+            }
+            catch (Exception e) when (e is NodeStreamException or IOException or OperationCanceledException)
+            {
+                return null;
+            }
+        }
+    }
+}

@@ -1,0 +1,193 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Leader.Backups;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>The backups of volumes. The same routes for the cluster state need a cluster-wide role.</summary>
+internal sealed class BackupEndpoints(ApiContext context)
+{
+    private const string Volumes = "/swarmnet/v1/volume-backups";
+    private const string Kind = "volume-backup";
+
+    /// <summary>Each listing is a restic process on some node.</summary>
+    private const int MaxListings = 8;
+
+    private int _listings;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
+        routes.MapPost($"{Volumes}/{{name}}/restore", RestoreAsync).Requires(Verb.Update, Kind);
+        // Not a parameter of the runs, which an older manager would ignore.
+        routes.MapPost($"{Volumes}/{{name}}/accept", http => StartAsync(http, acceptsData: true))
+            .Requires(Verb.Create, Kind);
+        Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
+        Map(routes, "/swarmnet/v1/cluster-backup", _ => new(Verb.Create, "backup"));
+    }
+
+    private void Map(IEndpointRouteBuilder routes, string path, Func<Verb, Permission> permission)
+    {
+        Require(routes.MapGet(path, InspectAsync), Verb.Read);
+        Require(routes.MapPost(path, SetPolicyAsync), Verb.Update);
+        Require(routes.MapDelete(path, http => WriteAsync(http, writes => writes.RemovePolicy())), Verb.Delete);
+        Require(routes.MapGet($"{path}/runs", ListRunsAsync), Verb.Read);
+        Require(routes.MapPost($"{path}/runs", http => StartAsync(http, acceptsData: false)), Verb.Create);
+        Require(routes.MapPost($"{path}/cancel", http => WriteAsync(http, writes => writes.Cancel())), Verb.Update);
+        Require(routes.MapPost($"{path}/snapshots", ListSnapshotsAsync).OnlyReads(), Verb.Read);
+
+        void Require(IEndpointConventionBuilder route, Verb verb) =>
+            route.Requires(permission(verb).Verb, permission(verb).Kind);
+    }
+
+    /// <returns>empty only on the routes of the cluster state</returns>
+    private static string NameOf(HttpContext http, ManagerContext manager)
+    {
+        var name = http.RouteText("name");
+        manager.Audit?.Name = name.Length > 0 ? name : null;
+        return name;
+    }
+
+    private static Task RespondAsync(
+        HttpContext http, StateSnapshot state, IEnumerable<BackupRun> runs, IEnumerable<string> warnings) =>
+        Respond.JsonAsync(
+            http,
+            new BackupResponseDto
+            {
+                Runs = [.. runs.Select(run => BackupMapper.Write(run, state))], Warnings = [.. warnings],
+            },
+            VolumeBackupJson.Wire.BackupResponseDto);
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var catalog = new BackupCatalog(manager.State);
+        IReadOnlyList<BackupPolicyDto> list =
+        [
+            .. catalog.Policies.Where(policy => !policy.IsCluster)
+                .Select(policy => BackupMapper.Write(policy, catalog, manager.Time.GetUtcNow())),
+        ];
+        return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var policy = new BackupWrites(manager, state, NameOf(http, manager)).Policy;
+        return Respond.JsonAsync(
+            http, BackupMapper.Write(policy, new BackupCatalog(state), manager.Time.GetUtcNow()),
+            VolumeBackupJson.Wire.BackupPolicyDto);
+    }
+
+    private async Task SetPolicyAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var name = NameOf(http, manager);
+        var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.BackupPolicyDto);
+        await manager.UntilAcceptedAsync(
+            state => new BackupWrites(manager, state, name).SetPolicy(dto), http.RequestAborted);
+        var latest = manager.State;
+        await RespondAsync(http, latest, [], await BackupDiagnosis.WarningsAsync(
+            manager, latest, new BackupWrites(manager, latest, name).Policy, http.RequestAborted));
+    }
+
+    private async Task WriteAsync(HttpContext http, Func<BackupWrites, IEnumerable<Change>> decide)
+    {
+        var manager = context.RequireManager(http);
+        var name = NameOf(http, manager);
+        await manager.UntilAcceptedAsync(state => decide(new BackupWrites(manager, state, name)), http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private Task ListRunsAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var runs = new BackupWrites(manager, state, NameOf(http, manager)).Runs;
+        IReadOnlyList<BackupRunDto> list = [.. runs.Select(run => BackupMapper.Write(run, state))];
+        return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
+    }
+
+    private async Task StartAsync(HttpContext http, bool acceptsData)
+    {
+        var manager = context.RequireManager(http);
+        var name = NameOf(http, manager);
+        BackupRun[] runs = [];
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var writes = new BackupWrites(manager, state, name);
+            runs = writes.Start(acceptsData);
+            // Writing the policy orders this request with the schedule and with other requests.
+            return runs.Where(run => run.Meta.Version == 0).Select(Change.Create).Prepend(Change.Update(writes.Policy));
+        }, http.RequestAborted);
+        var latest = manager.State;
+        await RespondAsync(http, latest, runs, BackupCoverage.WarningsOf(
+            latest, manager.Namespace, runs.Where(run => !run.IsCluster).Select(run => run.Volume)));
+    }
+
+    private async Task RestoreAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var name = NameOf(http, manager);
+        var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.VolumeRestoreDto);
+        BackupRun run = null!;
+        await manager.UntilAcceptedAsync(
+            state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
+        var latest = manager.State;
+        manager.Audit?.Name = string.Join(", ", RestoreRequest.SiblingsOf(latest, run).Prepend(name));
+        await RespondAsync(http, latest, [run], RestoreRequest.WarningsOf(latest, run));
+    }
+
+    private async Task ListSnapshotsAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var (state, name) = (manager.State, NameOf(http, manager));
+        var query = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.SnapshotQueryDto);
+        if (name.Length > 0 && (query.Repository is not null || query.Node is not null))
+            manager.Require(new(Verb.Create, Kind), "the request decides where the repository's secrets are sent");
+        var writes = new BackupWrites(manager, state, name);
+        var (space, repository) = query.Repository is null
+            ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
+            : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
+        if (name.Length > 0)
+            BackupRequests.VolumeName(space, name, allowsTemplate: false);
+        var node = query.Node is { Length: > 0 } given ? Lookups.Node(state, given) : DefaultNode(state, space, name);
+        var request = new ResticStreamRequest
+        {
+            Operation = ResticOperation.List, Access = RepositorySecrets.Resolve(state, space, repository),
+            Host = SnapshotNames.HostOf(space, name), StallLimit = StepPlan.ListStallLimit,
+        };
+        try
+        {
+            if (Interlocked.Increment(ref _listings) > MaxListings)
+                throw ApiException.Unavailable("too many snapshot listings are in progress: try again");
+            var result = await new ResticExchange(manager.Streams, manager.Time)
+                .TryAsync(node.Id, request, http.RequestAborted);
+            var lineage = new VolumeLineage(state, new BackupCatalog(state), space, name, result.Snapshots);
+            IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
+                ? [.. result.Snapshots.Select(one => BackupMapper.Write(one, state.Cluster!.Id, lineage))]
+                : throw ApiException.Conflict(
+                    $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
+            await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _listings);
+        }
+    }
+
+    /// <summary>The volume's node, or else this manager, which knows the secrets anyway.</summary>
+    private Node DefaultNode(StateSnapshot state, string space, string name) =>
+        BackupCatalog.ActiveCopies(state, space, name).Select(copy => state.Node(copy.NodeId))
+            .FirstOrDefault(node => node is { IsReady: true })
+        ?? (context.Node.Status.NodeId is { } self ? state.Node(self) : null)
+        ?? throw ApiException.Unavailable("this manager is not ready: choose a node with --node");
+}

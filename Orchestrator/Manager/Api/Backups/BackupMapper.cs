@@ -1,0 +1,99 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>Converts policies, runs and snapshots to their JSON contracts. Pure.</summary>
+internal static class BackupMapper
+{
+    public static string WordOf(BackupPhase phase) => phase switch
+    {
+        BackupPhase.Queued => "queued",
+        BackupPhase.Preparing => "preparing",
+        BackupPhase.Precopying => "precopying",
+        BackupPhase.Stopping => "stopping",
+        BackupPhase.Saving => "saving",
+        BackupPhase.Pruning => "pruning",
+        BackupPhase.Restoring => "restoring",
+        BackupPhase.Importing => "importing",
+        BackupPhase.Succeeded => BackupRunDto.Succeeded,
+        BackupPhase.Failed => BackupRunDto.Failed,
+    };
+
+    public static BackupStatusDto Write(BackupStatus status) => new()
+    {
+        Volume = status.Volume,
+        LastBackup = status.LastBackup,
+        NextBackup = status.NextBackup,
+        Overdue = status.Overdue,
+        Failures = status.Failures,
+        Error = status.Error,
+        Warning = status.Warning,
+    };
+
+    public static BackupPolicyDto Write(BackupPolicy policy, BackupCatalog catalog, DateTimeOffset now)
+    {
+        var (settings, repository, keep) = (policy.Settings, policy.Settings.Repository, policy.Settings.Retention);
+        return new BackupPolicyDto
+        {
+            Volume = policy.Volume,
+            Repository = new BackupRepositoryDto
+            {
+                Location = repository.Location,
+                PasswordSecret = repository.PasswordSecret,
+                AccessKeySecret = Wire.OrNull(repository.AccessKeySecret),
+                SecretKeySecret = Wire.OrNull(repository.SecretKeySecret),
+                Region = Wire.OrNull(repository.Region),
+                CaCertificates = Wire.OrNull(repository.CaCertificates),
+            },
+            Consistency = policy.IsCluster ? null : settings.Consistency switch
+            {
+                BackupConsistency.Stop => "stop",
+                BackupConsistency.Command => "command",
+                BackupConsistency.Live => "live",
+            },
+            Command = settings.Command.IsEmpty ? null : settings.Command,
+            Schedule = Wire.OrNull(policy.Schedule),
+            TimeZone = Wire.OrNull(policy.TimeZone),
+            KeepLast = keep.Last,
+            KeepHourly = keep.Hourly,
+            KeepDaily = keep.Daily,
+            KeepWeekly = keep.Weekly,
+            KeepMonthly = keep.Monthly,
+            MaxDowntime = policy.IsCluster || settings.Consistency != BackupConsistency.Stop
+                ? null
+                : settings.MaxDowntime.Ticks * TimeSpan.NanosecondsPerTick,
+            Status = [.. catalog.StatusOf(policy, now).Select(Write)],
+        };
+    }
+
+    public static BackupRunDto Write(BackupRun run, StateSnapshot state) => new()
+    {
+        Id = run.Id,
+        Volume = run.Volume,
+        Operation = run.IsRestore ? "restore" : "backup",
+        Phase = WordOf(run.Phase),
+        Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,
+        Snapshot = Wire.OrNull(run.Snapshot),
+        Together = run.Group.Length == 0 ? null
+            : [.. RunGroups.MembersOf(state, run).Select(member => member.Volume).Except([run.Volume])],
+        BytesDone = run.BytesDone,
+        BytesTotal = run.BytesTotal,
+        Downtime = run.Downtime.Ticks * TimeSpan.NanosecondsPerTick,
+        Waiting = Wire.OrNull(run.Waiting),
+        Error = Wire.OrNull(run.Error),
+        Warning = Wire.OrNull(run.Warning),
+        CreatedAt = run.Meta.CreatedAt,
+        UpdatedAt = run.Meta.UpdatedAt,
+    };
+
+    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, ClusterId cluster, VolumeLineage lineage) => new()
+    {
+        Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
+        OtherCluster = SnapshotNames.OtherClusterOf(snapshot, cluster),
+        Replaced = lineage.IsReplaced(snapshot) || lineage.IsEmptied(snapshot),
+        Together = SnapshotNames.SetOf(snapshot) is null ? null : [.. SnapshotNames.PartnersOf(snapshot)],
+    };
+}

@@ -1,0 +1,170 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Jobs;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>Validates requests. Pure. Every method throws <see cref="ApiException"/> for an invalid value.</summary>
+internal static partial class BackupRequests
+{
+    public static readonly TimeSpan DefaultDowntime = TimeSpan.FromMinutes(30);
+
+    private const int MaxNameLength = 255;
+    private const int MaxLocationLength = 1024;
+    private const int MaxCommandLength = 8192;
+    private const int MaxCertificatesLength = 32 * 1024;
+    private const int MaxKept = 100_000;
+
+    public static string VolumeName(string space, string name, bool allowsTemplate)
+    {
+        var parts = allowsTemplate ? name.Split(BackupPolicy.SlotTemplate, 2) : [name];
+        if (name.Length > MaxNameLength || !Name().IsMatch(string.Join('1', parts)))
+            throw ApiException.Bad("invalid volume name: expected letters, digits, '_', '.' and '-'"
+                + (allowsTemplate ? $", with {BackupPolicy.SlotTemplate} at most once" : ""));
+        return EngineNames.ProblemOf(space, name) is { } problem ? throw ApiException.Bad(problem) : name;
+    }
+
+    public static BackupRepository Repository(BackupRepositoryDto? dto)
+    {
+        if (dto is not { Location.Length: > 0 })
+            throw ApiException.Bad("a repository is required (--repository)");
+        var repository = new BackupRepository
+        {
+            Location = Location(dto.Location),
+            PasswordSecret = dto.PasswordSecret is { Length: > 0 } password ? password
+                : throw ApiException.Bad("a secret with the repository's password is required (--password-secret)"),
+            AccessKeySecret = dto.AccessKeySecret ?? "",
+            SecretKeySecret = dto.SecretKeySecret ?? "",
+            Region = dto.Region ?? "",
+            CaCertificates = Certificates(dto.CaCertificates ?? ""),
+        };
+        string[] ofS3 =
+            [repository.AccessKeySecret, repository.SecretKeySecret, repository.Region, repository.CaCertificates];
+        if (repository.IsFolder && ofS3.Any(value => value.Length > 0))
+            throw ApiException.Bad("access keys, a region and CA certificates apply only to an S3 repository");
+        // Without keys, restic would try the node's own cloud identity.
+        if (repository.Secrets().Contains(""))
+            throw ApiException.Bad("an S3 repository requires secrets with its keys (--access-key-secret and "
+                + "--secret-key-secret)");
+        return repository.Region.Length == 0 || (repository.Region.Length <= 64 && Name().IsMatch(repository.Region))
+            ? repository
+            : throw ApiException.Bad("invalid region: expected a name such as eu-west-1");
+    }
+
+    public static BackupSettings Settings(BackupPolicyDto dto, bool isCluster)
+    {
+        var command = Command(dto.Command);
+        var consistency = dto.Consistency switch
+        {
+            null => command.IsEmpty ? BackupConsistency.Stop : BackupConsistency.Command,
+            "stop" => BackupConsistency.Stop,
+            "command" => BackupConsistency.Command,
+            "live" => BackupConsistency.Live,
+            _ => throw ApiException.Bad("invalid consistency: expected stop, command or live"),
+        };
+        if (isCluster && (dto.Consistency is not null || !command.IsEmpty || dto.MaxDowntime is not null))
+            throw ApiException.Bad("a consistency, a command and a downtime limit apply only to volumes");
+        if (!isCluster && dto.Passphrase is not null)
+            throw ApiException.Bad("a passphrase applies only to the cluster state");
+        if (command.IsEmpty == (consistency == BackupConsistency.Command))
+            throw ApiException.Bad("a dump command (--command) and the consistency 'command' require each other");
+        var downtime = dto.MaxDowntime is { } limit ? TimeSpan.FromTicks(limit / 100) : DefaultDowntime;
+        if (dto.MaxDowntime is not null && consistency != BackupConsistency.Stop)
+            throw ApiException.Bad("a downtime limit (--max-downtime) applies only to the consistency 'stop'");
+        if (downtime < TimeSpan.FromSeconds(1) || downtime > BackupPlanner.PhaseLimit)
+            throw ApiException.Bad("the downtime limit (--max-downtime) must be from 1s to 24h");
+        if (new[] { dto.KeepLast, dto.KeepHourly, dto.KeepDaily, dto.KeepWeekly, dto.KeepMonthly }
+            .Any(count => count is < 0 or > MaxKept))
+            throw ApiException.Bad($"the number of snapshots to keep must be from 0 to {MaxKept}");
+        return new BackupSettings
+        {
+            Repository = Repository(dto.Repository),
+            Consistency = consistency,
+            Command = command,
+            MaxDowntime = downtime,
+            Retention = new BackupRetention
+            {
+                Last = dto.KeepLast, Hourly = dto.KeepHourly, Daily = dto.KeepDaily, Weekly = dto.KeepWeekly,
+                Monthly = dto.KeepMonthly,
+            },
+        };
+    }
+
+    public static void CheckSchedule(string cron, string zone, DateTimeOffset now)
+    {
+        Texts.Plain("the schedule", cron + zone);
+        if (cron.Length + zone.Length > MaxNameLength)
+            throw ApiException.Bad($"the schedule is longer than {MaxNameLength} characters");
+        if (cron.Length == 0 && zone.Length > 0)
+            throw ApiException.Bad("a time zone requires a schedule (--schedule)");
+        if (cron.Length == 0)
+            return;
+        if (!JobSchedule.TryParse(cron, zone, out var schedule, out var problem))
+            throw ApiException.Bad(problem);
+        if (schedule.NextAfter(now) is null)
+            throw ApiException.Bad($"the schedule '{cron}' is never due");
+    }
+
+    public static ImmutableArray<string> Command(IReadOnlyList<string>? words)
+    {
+        ImmutableArray<string> command = [.. words ?? []];
+        if (command is ["", ..] || command.Any(word => word is null))
+            throw ApiException.Bad("the command has no program, or an argument is null");
+        Texts.NoZero("the command", command);
+        return command.Sum(word => word.Length + 1) <= MaxCommandLength
+            ? command
+            : throw ApiException.Bad($"the command is longer than {MaxCommandLength} characters");
+    }
+
+    public static string Snapshot(string? id) => id switch
+    {
+        null or "latest" => "",
+        { Length: >= 4 and <= 64 } when id.All(char.IsAsciiHexDigitLower) => id,
+        _ => throw ApiException.Bad("invalid snapshot: expected 'latest', or at least 4 hexadecimal digits of its ID"),
+    };
+
+    /// <summary>The value is never quoted, because a URL may contain a password.</summary>
+    private static string Location(string text)
+    {
+        var location = text.TrimEnd('/');
+        if (location.Length > MaxLocationLength || location.Any(char.IsControl))
+            throw ApiException.Bad($"the repository has a control character, or over {MaxLocationLength} characters");
+        if (location.StartsWith('/'))
+            return location.Split('/').Skip(1).Any(part => part is "" or "." or "..")
+                ? throw ApiException.Bad("the repository's folder must not contain '.', '..' or '//'")
+                : location;
+        return S3().IsMatch(location) ? location : throw ApiException.Bad(
+            "invalid repository: expected an absolute folder, or s3:https://HOST[:PORT]/BUCKET[/PREFIX] without "
+            + "credentials. restic's other backends are not supported");
+    }
+
+    private static string Certificates(string pem)
+    {
+        if (pem.Length == 0)
+            return "";
+        var roots = new X509Certificate2Collection();
+        try
+        {
+            if (pem.Length <= MaxCertificatesLength)
+                roots.ImportFromPem(pem);
+        }
+        catch (CryptographicException)
+        {
+            roots.Clear();
+        }
+        // Exporting drops a private key that the file may also contain.
+        return roots.Count > 0 ? roots.ExportCertificatePems() : throw ApiException.Bad(
+            $"invalid CA certificates: expected PEM of up to {MaxCertificatesLength / 1024} KiB");
+    }
+
+    [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9_.-]*\z")]
+    private static partial Regex Name();
+
+    [GeneratedRegex(@"^s3:(https?://)?([A-Za-z0-9.-]+|\[[0-9A-Fa-f:]+\])(:[0-9]{1,5})?"
+        + @"(/[A-Za-z0-9_=+-][A-Za-z0-9_.=+-]*)+\z")]
+    private static partial Regex S3();
+}

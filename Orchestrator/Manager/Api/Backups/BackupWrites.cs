@@ -1,0 +1,123 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Access;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Recovery;
+using Orchestrator.Manager.Api.Volumes;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>Decides the changes of requests about backups. One instance for each decision.</summary>
+/// <param name="name">a plain name or a template; empty for the cluster state</param>
+internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, string name)
+{
+    /// <summary>In each namespace.</summary>
+    private const int MaxPolicies = 1000;
+
+    private readonly BackupCatalog _catalog = new(state);
+    private readonly DateTimeOffset _now = manager.Time.GetUtcNow();
+    private readonly string _space = manager.Namespace;
+
+    private BackupPolicy? Own =>
+        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_space, name));
+
+    /// <summary>Of the volume, or of all volumes that the template matches. Oldest first.</summary>
+    public IEnumerable<BackupRun> Runs => _catalog.Runs.SelectMany(runs => runs)
+        .Where(run => run.IsCluster ? name.Length == 0 : BackupPolicy.Matches(name, run.Volume))
+        .OrderBy(run => run.Meta.CreatedAt);
+
+    public BackupPolicy Policy => _catalog.PolicyOf(_space, name) ?? throw ApiException.Missing(
+        $"{BackupCatalog.Describe("", name)} has no backup policy: give a repository and its password with "
+        + "--repository and --password-secret");
+
+    /// <summary>A repository that the caller supplies.</summary>
+    public BackupRepository Admit(BackupRepository repository)
+    {
+        if (repository.IsFolder)
+            manager.Require(new(Verb.Use, HostNeeds.Mount), "a repository in a folder is accessed as root on the node");
+        manager.Require(new(Verb.Create, "service"), "naming a secret can reveal it to the repository's server");
+        RepositorySecrets.Resolve(state, _space, repository);
+        return repository;
+    }
+
+    public IEnumerable<Change> SetPolicy(BackupPolicyDto dto)
+    {
+        if (name.Length > 0)
+            BackupRequests.VolumeName(_space, name, allowsTemplate: true);
+        var old = Own;
+        var kept = dto is { Consistency: "command", Command: null } ? old?.Settings : null;
+        var settings = BackupRequests.Settings(
+            kept is null ? dto : dto with { Command = kept.Command }, isCluster: name.Length == 0);
+        var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
+        BackupRequests.CheckSchedule(cron, zone, _now);
+        Admit(settings.Repository);
+        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_space}/").Count() >= MaxPolicies)
+            throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
+        if (old is not null && old.Namespace != _space)
+            throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
+                + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
+        // Also for a kept command, because the editor decides where its output goes.
+        var access = settings.Command.IsEmpty ? []
+            : CommandAuthorization.Authorize(manager, state, volume => BackupPolicy.Matches(name, volume));
+        var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
+        var policy = new BackupPolicy
+        {
+            Volume = name,
+            Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
+            Namespace = _space,
+            Settings = settings with { CommandAccess = kept?.CommandAccess ?? access },
+            Schedule = cron,
+            TimeZone = zone,
+            ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
+            ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now,
+            Overdue = old?.Overdue ?? [],
+            Passphrase = name.Length > 0 ? "" : Passphrases.ForNew(dto.Passphrase ?? old?.Passphrase),
+        };
+        return
+        [
+            old is null ? Change.Create(policy) : Change.Update(policy),
+            .. settings.Repository.Secrets().Select(secret => state.In(_space).SecretNamed(secret)!)
+                .DistinctBy(secret => secret.Id).Select(Change.Require),
+        ];
+    }
+
+    /// <summary>Also cancels its backups and deletes its history. The snapshots stay.</summary>
+    public IEnumerable<Change> RemovePolicy()
+    {
+        var policy = Own ?? throw ApiException.Missing(_catalog.PolicyOf(_space, name) is { } template
+            ? $"volume {name} is covered by the policy of {template.Volume}: remove that one"
+            : $"{BackupCatalog.Describe("", name)} has no backup policy");
+        return Runs.Where(run => _catalog.PolicyOf(run.Namespace, run.Volume)?.Key == policy.Key)
+            .Where(run => run.IsOver || !run.IsRestore)
+            .Select(run => run.IsOver ? Change.Delete(run)
+                : Change.Update(run with { Error = "the policy was removed" }))
+            .Prepend(Change.Delete(policy));
+    }
+
+    /// <returns>a new run for each volume, or a manual one that has not begun to save its snapshot</returns>
+    public BackupRun[] Start(bool acceptsData)
+    {
+        if (acceptsData)
+            ClusterLevel.Require(manager, Formats.DataSafety, "backups with --accept");
+        var policy = Policy;
+        var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == name).ToArray();
+        return volumes.Length == 0 ? throw VolumeView.NotFound(name) :
+        [
+            .. volumes.Select(volume => _catalog.BackupsOf(policy.Namespace, volume)
+                .FirstOrDefault(run => run is { IsManual: true, Error.Length: 0, Phase: < BackupPhase.Saving }
+                    && (run.AcceptsData || !acceptsData))
+                ?? BackupScheduler.NewRun(policy, volume, manager.Ids.Next(), _now)
+                    with { IsManual = true, AcceptsData = acceptsData }),
+        ];
+    }
+
+    public IEnumerable<Change> Cancel()
+    {
+        var open = Runs.Where(run => !run.IsOver).ToArray();
+        return open.Length > 0
+            ? open.Where(run => run.Error.Length == 0).Select(run => Change.Update(run with { Error = "cancelled" }))
+            : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
+    }
+}

@@ -1,0 +1,31 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.TaskAccess;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>Checks the author of a dump or restore command.</summary>
+internal static class CommandAuthorization
+{
+    /// <returns>the value for <see cref="BackupSettings.CommandAccess"/></returns>
+    /// <exception cref="ApiException">the caller must not run commands in the tasks of these volumes</exception>
+    public static ImmutableArray<string> Authorize(
+        ManagerContext manager, StateSnapshot state, Func<string, bool> covers)
+    {
+        manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
+        if (manager.Caller.Has(new(Verb.Update, "service-image")))
+            return [BackupSettings.AnyAccess];
+        var tasks = state.Volumes.Values.Where(copy => covers(copy.PlainName))
+            .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).ToArray();
+        foreach (var task in tasks)
+            ServicePrivileges.RequireToEnter(manager, state, task);
+        return
+        [
+            .. PermissionCatalog.HostKinds.Where(kind => manager.Caller.Has(new(Verb.Use, kind)))
+                .Union(tasks.SelectMany(task => CommandTargets.AccessOf(state, task))),
+        ];
+    }
+}

@@ -1,0 +1,120 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Volumes;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>Checks a request to restore a volume. One instance for each decision.</summary>
+internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string name, VolumeRestoreDto dto)
+{
+    /// <summary>Unfinished restores in each namespace.</summary>
+    private const int MaxRestores = 16;
+
+    private readonly Volume[] _copies = BackupCatalog.ActiveCopies(state, manager.Namespace, name);
+    private readonly VolumeUsers _users = new(state);
+
+    public BackupRun ToRun()
+    {
+        manager.Require(new(Verb.Update, "volume"), "a restore replaces the volume's data");
+        RequireAccess(name);
+        // A volume that is only restored along with another one can be restored again afterwards.
+        var open = state.All(StoredKinds.BackupRuns).Values
+            .Where(run => run is { IsRestore: true, IsOver: false, IsFirst: true });
+        if (open.Any(run => run.Volume == name))
+            throw ApiException.Conflict($"volume {name} is already being restored", ErrorCodes.InUse);
+        if (open.Count() >= MaxRestores)
+            throw ApiException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
+        if (_copies.Length > 1)
+            throw ApiException.Conflict(RunTransitions.SeveralCopies(name));
+        var source = dto.From is { } from ? BackupRequests.VolumeName(manager.Namespace, from, false) : name;
+        var (writes, command) = (new BackupWrites(manager, state, source), BackupRequests.Command(dto.Command));
+        if (dto.Repository is not null)
+            manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
+        var now = manager.Time.GetUtcNow();
+        var run = new BackupRun
+        {
+            Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), PhaseStartedAt = now, Namespace = manager.Namespace,
+            Volume = name, Source = source, Snapshot = BackupRequests.Snapshot(dto.Snapshot),
+            Settings = new BackupSettings
+            {
+                Repository = dto.Repository is null
+                    ? writes.Policy.Settings.Repository
+                    : writes.Admit(BackupRequests.Repository(dto.Repository)),
+                Command = command,
+                CommandAccess = command.IsEmpty ? []
+                    : CommandAuthorization.Authorize(manager, state, other => other == name),
+                MaxDowntime = BackupRequests.DefaultDowntime,
+            },
+        };
+        BackupRequests.VolumeName(manager.Namespace, name, allowsTemplate: false);
+        if (command.IsEmpty && state.Level >= Formats.DataSafety)
+            run = run with { IsAlone = dto.From is not null, ForbiddenVolumes = [.. ForbiddenSiblings()] };
+        if (command.IsEmpty)
+            return run with { NodeId = Target().Id };
+        if (dto.Node is not null)
+            throw ApiException.Bad("a dump is restored in the volume's running task, so --node does not apply");
+        CommandTargets.Find(state, run, _copies.FirstOrDefault() ?? throw VolumeView.NotFound(name));
+        return run;
+    }
+
+    /// <summary>The other volumes that the run may replace. Its snapshot, which is chosen later, decides.</summary>
+    public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
+        run.IsAlone || !run.Settings.Command.IsEmpty || state.Level < Formats.DataSafety
+            ? []
+            : [.. new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true)];
+
+    /// <summary>They are in the response, because a client may not wait for the run.</summary>
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
+    {
+        if (run.NodeId is not { } id || state.Node(id) is not { } target)
+            yield break;
+        if (SiblingsOf(state, run) is { Length: > 0 } siblings)
+            yield return "if they were saved in the same stop, these volumes are restored too: "
+                + string.Join(", ", siblings);
+        if (new RestoreTargets(state, run.Namespace, run.Volume).RefusalBy(target) is { } refusal)
+            yield return $"the volume's tasks will wait after the restore, because {refusal}";
+        foreach (var copy in BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume))
+            if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
+                yield return warning;
+    }
+
+    /// <summary>The volume's tasks may execute what the snapshot holds.</summary>
+    private void RequireAccess(string volume)
+    {
+        foreach (var task in BackupCatalog.ActiveCopies(state, manager.Namespace, volume).SelectMany(_users.UsersOf))
+            ServicePrivileges.RequireToEnter(manager, state, task);
+    }
+
+    /// <summary>Only the snapshot tells which siblings are restored too, so a denial is recorded for then.</summary>
+    private List<string> ForbiddenSiblings()
+    {
+        List<string> forbidden = [];
+        foreach (var volume in new VolumeSiblings(state, manager.Namespace).Connected(name, _ => true))
+        {
+            try
+            {
+                RequireAccess(volume);
+            }
+            catch (ApiException)
+            {
+                forbidden.Add(volume);
+            }
+        }
+        return forbidden;
+    }
+
+    private Node Target()
+    {
+        var targets = new RestoreTargets(state, manager.Namespace, name);
+        var target = dto.Node is { } given
+            ? Lookups.Node(state, given.Length > 0 ? given : throw ApiException.Bad("the node is empty"))
+            : targets.Default() ?? throw ApiException.Bad($"no node can take volume {name}: " + string.Join(
+                "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(targets.ProblemOf)));
+        return targets.ProblemOf(target) is { } problem ? throw ApiException.Conflict(problem) : target;
+    }
+}

@@ -1,0 +1,29 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Networks;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Clustering;
+
+/// <summary>What a cluster gives its networks from. It is chosen when the cluster is made, and never changes.</summary>
+internal static class AddressSettings
+{
+    private const uint FirstDataPort = 1024;
+    private const uint LastDataPort = 49151;
+
+    /// <exception cref="ApiException">a value without a meaning</exception>
+    public static ClusterSpec Read(SwarmInitDto dto, ClusterSpec spec)
+    {
+        var pools = Wire.Texts(dto.DefaultAddrPool);
+        var size = dto.SubnetSize == 0 ? Defaults.SubnetSize : (int)Math.Min(dto.SubnetSize, int.MaxValue);
+        return Subnets.ProblemOfPools(pools.IsEmpty ? Defaults.AddressPools : pools, size) is { } problem
+            ? throw ApiException.Bad(problem)
+            : spec with { AddressPools = pools, SubnetSize = size, DataPort = DataPort(dto.DataPathPort) };
+    }
+
+    private static int DataPort(uint port) => port switch
+    {
+        0 => Defaults.DataPort,
+        >= FirstDataPort and <= LastDataPort => (int)port,
+        _ => throw ApiException.Bad($"DataPathPort: {port} is not in the range {FirstDataPort} to {LastDataPort}"),
+    };
+}

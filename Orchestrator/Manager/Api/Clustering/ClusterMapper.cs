@@ -1,0 +1,152 @@
+using System.Globalization;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Networks;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Autoscaling;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Scheduling;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Manager.Api.Clustering;
+
+internal static class ClusterMapper
+{
+    /// <summary>Ten times as much as there is: beyond that it is a slip.</summary>
+    private const double MostOvercommit = 9;
+
+    /// <summary>What clients expect to read back although nothing here depends on it.</summary>
+    private const int ElectionTick = 10;
+    private const int HeartbeatTick = 1;
+
+    private const int MaxTaskHistory = 1000;
+    private static readonly TimeSpan ShortestHeartbeat = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestHeartbeat = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ShortestLifetime = TimeSpan.FromHours(1);
+
+    /// <param name="withTokens">only for the endpoint that exists to show them</param>
+    public static SwarmDto Write(Cluster cluster, ClusterTrust trust, bool withTokens) => new()
+    {
+        Id = cluster.Id.Value,
+        Version = Meta.Version(cluster.Meta),
+        CreatedAt = cluster.Meta.CreatedAt,
+        UpdatedAt = cluster.Meta.UpdatedAt,
+        Spec = Write(cluster.Spec),
+        TlsInfo = trust.OfCluster,
+        RootRotationInProgress = cluster.Rotation is not null,
+        DefaultAddrPool = FreeSubnets.PoolsOf(cluster.Spec),
+        SubnetSize = (uint)cluster.Spec.SubnetSize,
+        DataPathPort = (uint)cluster.Spec.DataPort,
+        JoinTokens = withTokens ? new() { Worker = cluster.WorkerToken, Manager = cluster.ManagerToken } : null,
+    };
+
+    /// <summary>The spec with the changes that the request makes; 0 and absence keep what is there.</summary>
+    /// <exception cref="ApiException">a value without a meaning, or of something that is not available</exception>
+    public static ClusterSpec Read(SwarmSpecDto dto, ClusterSpec current)
+    {
+        RefuseUnavailable(dto);
+        var labels = Wire.Texts(dto.Labels);
+        var read = current with
+        {
+            Labels = labels,
+            Strategy = Strategy(labels),
+            Overcommit = Overcommit(labels),
+            TaskHistoryLimit = HistoryLimit(dto.Orchestration?.TaskHistoryRetentionLimit) ?? current.TaskHistoryLimit,
+            HeartbeatPeriod = HeartbeatPeriod(dto.Dispatcher?.HeartbeatPeriod ?? 0) ?? current.HeartbeatPeriod,
+            CertificateLifetime = Lifetime(dto.CaConfig?.NodeCertExpiry ?? 0) ?? current.CertificateLifetime,
+            AutoLock = dto.EncryptionConfig?.AutoLockManagers ?? current.AutoLock,
+            ForceRotate = OrKeep(dto.CaConfig?.ForceRotate, current.ForceRotate),
+            SnapshotInterval = OrKeep(dto.Raft?.SnapshotInterval, current.SnapshotInterval),
+            LogEntriesForSlowFollowers =
+                OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
+        };
+        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? MemoryPressure.ProblemOf(read)
+            ?? UsagePlacement.Validate(read, current)
+            ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
+            is { } problem
+            ? throw ApiException.Bad(problem)
+            : PrometheusSettings.Read(read, current);
+    }
+
+    private static SwarmSpecDto Write(ClusterSpec spec) => new()
+    {
+        Name = Cluster.DefaultName,
+        Labels = spec.Labels,
+        Orchestration = new() { TaskHistoryRetentionLimit = spec.TaskHistoryLimit },
+        Raft = new()
+        {
+            SnapshotInterval = spec.SnapshotInterval,
+            KeepOldSnapshots = 0,
+            LogEntriesForSlowFollowers = spec.LogEntriesForSlowFollowers,
+            ElectionTick = ElectionTick,
+            HeartbeatTick = HeartbeatTick,
+        },
+        Dispatcher = new() { HeartbeatPeriod = Wire.Nanoseconds(spec.HeartbeatPeriod) },
+        CaConfig = new()
+        {
+            NodeCertExpiry = Wire.Nanoseconds(spec.CertificateLifetime), ForceRotate = spec.ForceRotate,
+        },
+        EncryptionConfig = new() { AutoLockManagers = spec.AutoLock },
+    };
+
+    private static void RefuseUnavailable(SwarmSpecDto dto)
+    {
+        if (dto.Name is not (null or "" or Cluster.DefaultName))
+            throw ApiException.Bad($"swarm spec must be named \"{Cluster.DefaultName}\"");
+        if (dto.CaConfig?.ExternalCas is { Count: > 0 })
+            throw ApiException.NotImplemented("CAConfig.ExternalCAs: external CAs are not supported. To use your own "
+                + "root CA, pass its certificate and key: swarmnet ca --rotate --ca-cert FILE --ca-key FILE");
+        if (dto.TaskDefaults?.LogDriver is { Name.Length: > 0 })
+            throw ApiException.NotImplemented("TaskDefaults.LogDriver: a log driver for all services is not available "
+                + "yet: set it for each service");
+    }
+
+    private static SchedulingStrategy Strategy(ImmutableSortedDictionary<string, string> labels) =>
+        ServiceOptions.Strategy.Validate(labels.GetValueOrDefault(ServiceOptions.Strategy.Label)) is { } problem
+            ? throw ApiException.Bad(problem)
+            : ServiceOptions.Strategy.Read(labels) ?? SchedulingStrategy.Spread;
+
+    private static double Overcommit(ImmutableSortedDictionary<string, string> labels)
+    {
+        if (!labels.TryGetValue(LabelNames.Overcommit, out var text))
+            return 0;
+        return double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
+            && share is >= 0 and <= MostOvercommit
+            ? share
+            : throw ApiException.Bad($"label {LabelNames.Overcommit}: must be a number from 0 to {MostOvercommit}, "
+                + "such as 0.1 for 10% overcommit");
+    }
+
+    private static int? HistoryLimit(long? limit) => limit switch
+    {
+        null => null,
+        >= 0 and <= MaxTaskHistory => (int)limit.Value,
+        _ => throw ApiException.Bad(
+            $"Orchestration.TaskHistoryRetentionLimit: must be 0 to {MaxTaskHistory} old tasks per slot"),
+    };
+
+    private static TimeSpan? HeartbeatPeriod(long nanoseconds)
+    {
+        if (nanoseconds < 0)
+            throw ApiException.Bad("heartbeat time period cannot be a negative duration");
+        if (nanoseconds == 0)
+            return null;
+        var period = Wire.Time(nanoseconds, "Dispatcher.HeartbeatPeriod");
+        return period >= ShortestHeartbeat && period <= LongestHeartbeat
+            ? period
+            : throw ApiException.Bad($"Dispatcher.HeartbeatPeriod: must be {ShortestHeartbeat.TotalSeconds} to "
+                + $"{LongestHeartbeat.TotalSeconds} seconds");
+    }
+
+    private static TimeSpan? Lifetime(long nanoseconds)
+    {
+        if (nanoseconds == 0)
+            return null;
+        var lifetime = nanoseconds < 0 ? TimeSpan.Zero : Wire.Time(nanoseconds, "CAConfig.NodeCertExpiry");
+        return lifetime >= ShortestLifetime
+            ? lifetime
+            : throw ApiException.Bad("minimum certificate expiry time is: 1h0m0s");
+    }
+
+    private static ulong OrKeep(ulong? asked, ulong current) => asked is null or 0 ? current : asked.Value;
+}

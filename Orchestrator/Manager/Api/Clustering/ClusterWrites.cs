@@ -1,0 +1,76 @@
+using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Scheduling;
+
+namespace Orchestrator.Manager.Api.Clustering;
+
+/// <summary>Changes the cluster's settings, join tokens and keys.</summary>
+internal static class ClusterWrites
+{
+    /// <returns>whether the unlock key has changed</returns>
+    public static async Task<bool> UpdateAsync(
+        ManagerContext manager, ulong version, SwarmSpecDto spec, TokenRotation rotation, CancellationToken ct)
+    {
+        var cluster = manager.Store.Current.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
+        if (cluster.Meta.Version != version)
+            throw ApiException.OutOfSequence();
+        var next = cluster with
+        {
+            Spec = ClusterMapper.Read(spec, cluster.Spec),
+            Meta = cluster.Meta.Touched(manager.Time.GetUtcNow()),
+        };
+        Texts.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
+        if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
+            ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
+        if (MemoryPressure.EvictsTasks(next.Spec))
+            ClusterLevel.Require(manager, Formats.Usage, "evictions under memory pressure");
+        if (next.Spec.PrometheusCredentials.Length > 0)
+            ClusterLevel.Require(manager, Formats.Usage, "credentials for Prometheus");
+        UsagePlacement.RequireLevel(manager, next.Spec, cluster.Spec);
+        if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
+            next = CaWrites.Begin(next, spec.CaConfig, manager);
+        next = WithUnlockKey(next, rotation.UnlockKey, manager);
+        var applied = await manager.ProposeAsync([Change.Update(Rotated(next, rotation, manager))], ct);
+        if (!applied.Accepted)
+            throw ApiException.OutOfSequence();
+        return next.UnlockKey != cluster.UnlockKey;
+    }
+
+    public static Task EnableAutolockAsync(ManagerContext manager, CancellationToken ct) => manager.UntilAcceptedAsync(
+        state => state.Cluster is { Spec.AutoLock: false } cluster
+            ? [Change.Update(WithUnlockKey(
+                cluster with { Spec = cluster.Spec with { AutoLock = true } }, rotate: false, manager))]
+            : [],
+        ct);
+
+    private static Cluster WithUnlockKey(Cluster cluster, bool rotate, ManagerContext manager)
+    {
+        if (!cluster.Spec.AutoLock)
+            return rotate
+                ? throw ApiException.Bad("cannot rotate because autolock is not turned on")
+                : cluster with { UnlockKey = "" };
+        ClusterLevel.Require(manager, Formats.Teams, "locked managers");
+        return rotate || cluster.UnlockKey.Length == 0
+            ? cluster with { UnlockKey = UnlockKeys.Create(manager.Ids) }
+            : cluster;
+    }
+
+    private static Cluster Rotated(Cluster cluster, TokenRotation rotation, ManagerContext manager)
+    {
+        if (rotation is { Worker: false, Manager: false })
+            return cluster;
+        using var ca = X509Certificate2.CreateFromPem(cluster.CaCertificate);
+        if (rotation.Worker)
+            cluster = cluster with { WorkerToken = JoinToken.Create(ca, manager.Ids).Reveal() };
+        if (rotation.Manager)
+            cluster = cluster with { ManagerToken = JoinToken.Create(ca, manager.Ids).Reveal() };
+        return cluster;
+    }
+}
+
+/// <summary>Which credentials to replace.</summary>
+internal readonly record struct TokenRotation(bool Worker, bool Manager, bool UnlockKey);

@@ -1,0 +1,65 @@
+using System.Net;
+using Orchestrator.Contracts;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Clustering;
+
+/// <summary>Requests to become part of a cluster.</summary>
+internal static class SwarmRequests
+{
+    /// <summary>What a new cluster has unless the request says otherwise.</summary>
+    private static readonly ClusterSpec Unsaid = new() { HeartbeatPeriod = Defaults.NewHeartbeatPeriod };
+
+    public static InitCommand Read(SwarmInitDto dto)
+    {
+        if (CaWrites.IsSupplied(dto.Spec?.CaConfig))
+            throw ApiException.NotImplemented("CAConfig: a new cluster creates its own CA. Replace it afterwards: "
+                + "swarmnet ca --rotate --ca-cert FILE --ca-key FILE");
+        var spec = ClusterMapper.Read(dto.Spec ?? new SwarmSpecDto(), Unsaid);
+        return new InitCommand
+        {
+            ListenAddress = dto.ListenAddr ?? "",
+            AdvertiseAddress = dto.AdvertiseAddr ?? "",
+            DataPathAddress = DataPathAddress(dto.DataPathAddr),
+            ForceNewCluster = dto.ForceNewCluster,
+            Availability = Availability(dto.Availability),
+            Spec = AddressSettings.Read(dto, spec with { AutoLock = spec.AutoLock || dto.AutoLockManagers }),
+        };
+    }
+
+    public static JoinCommand Read(SwarmJoinDto dto)
+    {
+        var remotes = Wire.Texts(dto.RemoteAddrs);
+        if (remotes.IsEmpty || remotes.Any(string.IsNullOrWhiteSpace))
+            throw ApiException.Bad("RemoteAddrs: at least one manager address (IP:PORT) is required");
+        if (string.IsNullOrWhiteSpace(dto.JoinToken))
+            throw new ApiException(500, "invalid join token");
+        return new JoinCommand
+        {
+            ListenAddress = dto.ListenAddr ?? "",
+            AdvertiseAddress = dto.AdvertiseAddr ?? "",
+            DataPathAddress = DataPathAddress(dto.DataPathAddr),
+            RemoteAddresses = remotes,
+            JoinToken = dto.JoinToken.Trim(),
+            Availability = Availability(dto.Availability),
+        };
+    }
+
+    /// <summary>An address or an interface of this host; which ones there are is known there.</summary>
+    private static string DataPathAddress(string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+            return "";
+        if (text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c) || c == '/') || text.Count(c => c == ':') == 1)
+            throw ApiException.Bad($"DataPathAddr: '{text}' is neither an IP address nor an interface of this host; "
+                + "the port is set for the whole cluster, with DataPathPort at initialization");
+        return IPAddress.TryParse(text, out var address)
+            && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
+            ? throw ApiException.Bad($"DataPathAddr: must be a specific address or interface, not {text}: other hosts "
+                + "send traffic to this address")
+            : text;
+    }
+
+    private static Availability Availability(string? word) =>
+        string.IsNullOrEmpty(word) ? Core.Model.Availability.Active : ApiWords.AvailabilityOf(word);
+}

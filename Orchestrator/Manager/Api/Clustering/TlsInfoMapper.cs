@@ -1,0 +1,77 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Security;
+
+namespace Orchestrator.Manager.Api.Clustering;
+
+/// <summary>Reads the CA's certificate once, not for each node of each poll.</summary>
+internal sealed class TlsInfoMapper
+{
+    private volatile ClusterTrust _last = new("", "");
+
+    public ClusterTrust Write(Cluster? cluster)
+    {
+        var (root, next) = (cluster?.CaCertificate ?? "", cluster?.Rotation?.CaCertificate ?? "");
+        var known = _last;
+        return known.Root == root && known.Next == next ? known : _last = new ClusterTrust(root, next);
+    }
+}
+
+/// <summary>
+/// The <c>TLSInfo</c> of the cluster and its nodes. Docker's client waits until all of them are equal, so a node that
+/// is down shows the cluster's: the node gets that CA when it returns.
+/// </summary>
+internal sealed class ClusterTrust
+{
+    private readonly string _newest;
+
+    /// <summary>For a node whose certificate is not from the new CA yet.</summary>
+    private readonly TlsInfoDto _notRenewed;
+
+    /// <param name="root">PEM of the cluster's CA</param>
+    /// <param name="next">PEM of the CA that is replacing it; empty without a rotation</param>
+    public ClusterTrust(string root, string next)
+    {
+        (Root, Next) = (root, next);
+        var issuer = next.Length > 0 ? next : root;
+        _newest = PemText.Fingerprint(issuer);
+        OfCluster = Read(root, issuer);
+        _notRenewed = Read(root, root);
+    }
+
+    public string Root { get; }
+
+    public string Next { get; }
+
+    public TlsInfoDto OfCluster { get; }
+
+    public TlsInfoDto Of(Node node)
+    {
+        if (Next.Length > 0)
+            return node.Tls?.Issuer == _newest ? OfCluster : _notRenewed;
+        return !node.IsDown && node.Tls is { } tls && tls.Roots.Any(root => root != _newest)
+            ? OfCluster with { TrustRoot = null }
+            : OfCluster;
+    }
+
+    private static TlsInfoDto Read(string root, string issuer)
+    {
+        if (root.Length == 0)
+            return new TlsInfoDto();
+        try
+        {
+            using var certificate = X509Certificate2.CreateFromPem(issuer);
+            return new TlsInfoDto
+            {
+                TrustRoot = root,
+                CertIssuerSubject = certificate.IssuerName.RawData,
+                CertIssuerPublicKey = certificate.PublicKey.ExportSubjectPublicKeyInfo(),
+            };
+        }
+        catch (CryptographicException)
+        {
+            return new TlsInfoDto { TrustRoot = root };
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Api.Common;
+
+/// <summary>
+/// Refuses what an older manager could not read, while there is one. See <see cref="StateSnapshot.Level"/>.
+/// </summary>
+internal static class ClusterLevel
+{
+    /// <param name="format">that the change needs, see <see cref="Formats"/></param>
+    /// <param name="what">is refused, in the plural: <c>networks</c></param>
+    /// <exception cref="ApiException">the managers do not write that format yet; says because of which one</exception>
+    public static void Require(
+        ManagerContext manager, int format, string what, string code = ErrorCodes.UpgradeRequired)
+    {
+        var state = manager.Store.Current;
+        if (state.Level < format)
+            throw ApiException.Unavailable(
+                $"{what} are not available yet: {WhyNot(manager.Group.Status, format, state)}", code);
+    }
+
+    /// <exception cref="ApiException">an older manager does not know the kind of a changed object</exception>
+    public static void RequireKinds(ManagerContext manager, ReadOnlySpan<Change> changes)
+    {
+        foreach (var change in changes)
+            if (StoredKinds.Of(change.Table) is var kind && kind.Format > manager.Store.Current.Level)
+                Require(manager, kind.Format, $"{kind.Name}s");
+    }
+
+    private static string WhyNot(GroupStatus group, int format, StateSnapshot state)
+    {
+        var older = group.Members.Where(member => member.Format > 0 && member.Format < format).ToArray();
+        var unknown = group.Members.Where(member => member.Format == 0).ToArray();
+        return (older, unknown) switch
+        {
+            ([_], _) => $"{Names(older, state)} runs an older version of swarmnet; upgrade it to enable the feature "
+                + "automatically",
+            ([_, ..], _) => $"{Names(older, state)} run an older version of swarmnet; upgrade them to enable the "
+                + "feature automatically",
+            (_, [_, ..]) => $"{Names(unknown, state)} cannot be reached, and may run an older version of swarmnet; "
+                + "bring each unreachable manager back with this version, or demote it, to enable the feature "
+                + "automatically",
+            _ => "all managers support the feature and are enabling it; try again in a moment",
+        };
+    }
+
+    /// <summary><c>manager host2 (node ID)</c></summary>
+    private static string Names(GroupMember[] members, StateSnapshot state) =>
+        (members.Length == 1 ? "manager " : "managers ")
+        + string.Join(", ", members.Select(member => Name(member.Node, state)).Order(StringComparer.Ordinal));
+
+    private static string Name(NodeId id, StateSnapshot state) =>
+        state.Node(id)?.Description.Hostname is { Length: > 0 } host ? $"{host} (node {id})" : $"node {id}";
+}

@@ -1,0 +1,104 @@
+using System.Globalization;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Manager.Api.Common;
+
+/// <summary>Finds what a user names: exact id, else exact name, else a unique beginning of an id.</summary>
+internal static class Lookups
+{
+    private const int MostNamed = 5;
+
+    public static T Find<T>(StateSnapshot state, StoredKind<T> kind, string text) where T : class, IStoreObject =>
+        state.All(kind).GetValueOrDefault(text) ?? state.Named(kind, text)
+        ?? ByPrefix(kind.Name, text, state.All(kind));
+
+    public static Service Service(StateSnapshot state, string text) => Find(state, StoredKinds.Services, text);
+
+    /// <summary>A network of the cluster, not one of a node's own.</summary>
+    public static SwarmNetwork Network(StateSnapshot state, string text) => Find(state, StoredKinds.Networks, text);
+
+    public static bool HasNetwork(StateSnapshot state, string text) =>
+        state.Networks.ContainsKey(text) || state.NetworkNamed(text) is not null;
+
+    public static Secret Secret(StateSnapshot state, string text) => Find(state, StoredKinds.Secrets, text);
+
+    public static Config Config(StateSnapshot state, string text) => Find(state, StoredKinds.Configs, text);
+
+    /// <summary>A hook for events.</summary>
+    public static Hook Hook(StateSnapshot state, string text) => Find(state, StoredKinds.Hooks, text);
+
+    public static ServiceHook ServiceHook(StateSnapshot state, string text) =>
+        Find(state, StoredKinds.ServiceHooks, text);
+
+    public static Node Node(StateSnapshot state, string text)
+    {
+        if (state.Nodes.TryGetValue(text, out var node))
+            return node;
+        var named = state.Nodes.Values.Where(candidate => IsNamed(candidate, text)).ToArray();
+        return named.Length switch
+        {
+            0 => ByPrefix("node", text, state.Nodes),
+            1 => named[0],
+            _ => throw Ambiguous("node", text, named),
+        };
+    }
+
+    /// <summary>A name is <c>web.1</c>: of the tasks in that slot the one that is wanted, or else the newest.</summary>
+    public static ServiceTask Task(StateSnapshot state, string text) =>
+        state.Tasks.GetValueOrDefault(text) ?? InSlot(state, text) ?? ByPrefix("task", text, state.Tasks);
+
+    private static ServiceTask? InSlot(StateSnapshot state, string text)
+    {
+        var dot = text.LastIndexOf('.');
+        return dot > 0 && state.ServiceNamed(text[..dot]) is { } service
+            && int.TryParse(text.AsSpan(dot + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var slot)
+            ? state.TasksOf(service.Id).Values.Where(task => task.Slot == slot)
+                .MaxBy(task => (task.Desired <= TaskState.Complete, task.Meta.CreatedAt, task.Key))
+            : null;
+    }
+
+    private static bool IsNamed(Node node, string text) =>
+        text.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)
+        || (node.Spec.Name.Length > 0 && text.Equals(node.Spec.Name, StringComparison.OrdinalIgnoreCase));
+
+    private static T ByPrefix<T>(string kind, string text, SortedMap<T> table) where T : IStoreObject
+    {
+        var found = text.Length == 0
+            ? []
+            : table.Where(row => row.Key.StartsWith(text, StringComparison.Ordinal)).Select(row => row.Value).ToArray();
+        return found.Length switch
+        {
+            0 => throw ApiException.Missing($"{kind} {text} not found"),
+            1 => found[0],
+            _ => throw Ambiguous(kind, text, found),
+        };
+    }
+
+    private static ApiException Ambiguous<T>(string kind, string text, T[] found) where T : IStoreObject
+    {
+        var some = string.Join(", ", found.Take(MostNamed).Select(one => Describe(one)));
+        var more = found.Length > MostNamed ? ", …" : "";
+        return ApiException.Bad($"{kind} {text} is ambiguous ({found.Length} matches found): {some}{more}. Specify one "
+            + $"by its ID{Leftover(found)}");
+    }
+
+    private static string Describe(IStoreObject one) => one switch
+    {
+        Node node => $"{node.Id} ({node.Description.Hostname}, {node.Status.State.Word()})",
+        { UniqueName: { } name } => $"{one.Key} ({name})",
+        _ => one.Key,
+    };
+
+    /// <summary>
+    /// A host that left and joined again is another node, and the old one stays until somebody removes it.
+    /// </summary>
+    private static string Leftover<T>(T[] found)
+    {
+        var nodes = found.OfType<Node>().ToLookup(node => node.IsDown);
+        return nodes[true].FirstOrDefault() is { } lost
+            && nodes[false].Any(node => node.Description.Hostname == lost.Description.Hostname)
+            ? $"; if {lost.Id} is left over from before this host joined again: swarmnet node rm {lost.Id}"
+            : "";
+    }
+}

@@ -1,0 +1,96 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Plugins.Reviews;
+using Orchestrator.Manager.Api.Quotas;
+using Orchestrator.Raft;
+
+namespace Orchestrator.Manager.Api.Common;
+
+internal static class Proposing
+{
+    /// <summary>Other writers may win a few times in a row; not for ever.</summary>
+    private const int Attempts = 20;
+
+    /// <summary>The leader's own writes win every race against a follower's for as long as they keep coming.</summary>
+    private const int AttemptsOnSharedRow = 1000;
+
+    public static Task<Applied> ProposeAsync(
+        this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
+    {
+        ClusterLevel.RequireKinds(manager, changes);
+        return ProposeAsync(manager.Proposer, Transaction.Of(changes) with { At = manager.Time.GetUtcNow() }, ct);
+    }
+
+    /// <summary>Decides again on the newest state until the decision is accepted.</summary>
+    /// <param name="decide">no change: there is nothing to do; may throw an <see cref="ApiException"/></param>
+    /// <returns>the warnings of admission plugins</returns>
+    public static async Task<IReadOnlyList<string>> UntilAcceptedAsync(
+        this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
+        int attempts = Attempts)
+    {
+        var reviews = new PluginReviews(manager);
+        for (var round = 0; round < Attempts; round++)
+        {
+            var pending = await InTurnAsync(manager, decide, reviews, attempts, ct);
+            if (pending.IsEmpty)
+                return reviews.Warnings;
+            // Outside of the turn, so that a slow plugin delays no other write of the namespace.
+            await reviews.RunAsync(pending, ct);
+        }
+        throw ApiException.Unavailable("the service keeps being modified during its review: try again");
+    }
+
+    /// <inheritdoc cref="RetryAsync"/>
+    private static async Task<ImmutableArray<SpecReview>> InTurnAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+        CancellationToken ct)
+    {
+        if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
+            return await RetryAsync(manager, decide, reviews, attempts, ct);
+        var turn = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
+        await turn.WaitAsync(ct);
+        try
+        {
+            return await RetryAsync(manager, decide, reviews, Math.Max(attempts, AttemptsOnSharedRow), ct);
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
+
+    /// <returns>the specs that need a review before anything is proposed; empty when the write is done</returns>
+    private static async Task<ImmutableArray<SpecReview>> RetryAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+        CancellationToken ct)
+    {
+        var subject = "";
+        for (var attempt = 0; attempt < attempts; attempt++)
+        {
+            var state = manager.State;
+            ImmutableArray<Change> changes = [.. decide(state)];
+            if (changes.IsEmpty)
+                return [];
+            changes = WriteAdmission.Admit(manager, state, changes);
+            if (reviews.Pending(state, changes) is { IsEmpty: false } pending)
+                return pending;
+            var applied = await manager.ProposeAsync(changes.AsSpan(), ct);
+            if (applied.Accepted)
+                return [];
+            subject = applied.Refusal?.Subject ?? "";
+            // This row also orders the writes of sidecars and of services that gain host access.
+            if (changes.Any(change => change.Value is AccessSettings))
+                attempts = Math.Max(attempts, AttemptsOnSharedRow);
+        }
+        throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
+    }
+
+    private static async Task<Applied> ProposeAsync(
+        IProposer proposer, Transaction transaction, CancellationToken ct)
+    {
+        var applied = await proposer.ProposeAsync(transaction, ct);
+        return applied.Refusal is { Kind: RefusalKind.Stale, Subject: FencedProposer.Subject }
+            ? throw ApiException.Unavailable("the change was not applied because the leader changed. Try again")
+            : applied;
+    }
+}

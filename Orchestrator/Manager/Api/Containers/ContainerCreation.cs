@@ -1,0 +1,154 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Containers;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Plugins.Reviews;
+using Orchestrator.Manager.Api.Scheduling;
+
+namespace Orchestrator.Manager.Api.Containers;
+
+/// <summary>
+/// <c>POST /containers/create</c> on a cluster: survey the engines, reserve a node in the log, supply the image and
+/// the volumes, and create the container.
+/// </summary>
+internal sealed class ContainerCreation(HttpContext http, ApiContext context, EngineView view, ContainerRequest request)
+{
+    /// <summary>An attempt fails only when another manager has placed a container.</summary>
+    private const int MaxAttempts = 1000;
+
+    private readonly ManagerContext _manager = view.Manager!;
+    private readonly string _id = view.Manager!.Ids.Next();
+
+    private StandaloneContainer? Reservation => _manager.Store.Current.Standalones.GetValueOrDefault(_id);
+
+    public static async Task RespondAsync(HttpContext http, ApiContext context)
+    {
+        var (view, body) = (context.Engines.For(http), await JsonTree.ReadAsync(http));
+        if (view.Manager is { } cluster)
+            await FreshnessGate.ConfirmAsync(cluster, http.RequestAborted);
+        IReadOnlyList<string> warnings = [];
+        // Also on a task's socket, which shows only this host.
+        if (context.ManagerFor(http) is { } manager && PluginReviews.AreEnabled(manager.State))
+            (body, warnings) = await ContainerReviews.RunAsync(http, manager, http.Argument("name"), body);
+        var created = view.IsCluster
+            ? await new ContainerCreation(http, context, view, new ContainerRequest(http.Argument("name"), body))
+                .RunAsync(http.RequestAborted)
+            : await EngineContainers.CreateAsync(http, context, view.Local, body, http.RequestAborted);
+        await JsonTree.RespondAsync(
+            http, ContainerReviews.WithWarnings(created, warnings), StatusCodes.Status201Created);
+    }
+
+    private async Task<JsonNode> RunAsync(CancellationToken ct)
+    {
+        ClusterLevel.Require(_manager, Formats.Standalones, "standalone containers");
+        var before = _manager.Store.Current;
+        ImagePolicy.Require(before, request.Image);
+        var surveys = await view.CallAllAsync(
+            engine => NodeSurvey.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
+        var now = _manager.Time.GetUtcNow();
+        var corrections = surveys.Found.SelectMany(survey => StandaloneRecords.Decide(
+            before, survey.Engine.Node!.Id, StandaloneListing.Read(survey.Value.Containers), now));
+        await Task.WhenAll(corrections.Select(change => _manager.ProposeAsync([change], ct)));
+        var source = ImageCopies.Newest(surveys.Found.Select(survey => (survey.Engine, survey.Value.Image)))
+            ?? throw surveys.NotFound($"No such image: {request.Image}");
+        var engine = view.Of(await ReserveAsync(surveys, ct))!;
+        var mayExist = false;
+        try
+        {
+            var present = surveys.Found.First(survey => survey.Engine == engine).Value.Image;
+            await KeepReservedAsync(ImageCopies.SupplyAsync(request.Image, source, engine, present, ct), ct);
+            await CreateVolumesAsync(engine, ct);
+            mayExist = true;
+            var created = await EngineContainers.CreateAsync(
+                http, context, engine, request.ToEngine(_id, engine.Name), CancellationToken.None);
+            view.Clients.Remember(created.Text("Id"), engine);
+            await TryChangeAsync(reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
+            return created;
+        }
+        catch (Exception e) when (e is ApiException or OperationCanceledException)
+        {
+            // Without the engine's response, the next sync finds out whether it created the container.
+            if (!mayExist || e is not ApiException { Code: ErrorCodes.EngineUnreachable })
+                await TryChangeAsync(reserved => Change.Delete(reserved));
+            throw;
+        }
+    }
+
+    private async Task<NodeId> ReserveAsync(EngineResults<NodeSurvey> surveys, CancellationToken ct)
+    {
+        var planner = new ContainerPlanner(
+            request, surveys.Found.ToDictionary(survey => survey.Engine.Node!.Id, survey => survey.Value),
+            surveys.Missing.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
+            context.Node.Status.NodeId);
+        var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
+        NodeId node = default;
+        // One at a time: of concurrent placements, the log would accept only one.
+        await context.Placing.WaitAsync(ct);
+        try
+        {
+            await _manager.UntilAcceptedAsync(state =>
+            {
+                ct.ThrowIfCancellationRequested();
+                var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow(), usage);
+                node = reserved.NodeId;
+                return ContainerPlanner.Reserve(state, reserved);
+            }, CancellationToken.None, MaxAttempts);
+            return node;
+        }
+        finally
+        {
+            context.Placing.Release();
+        }
+    }
+
+    /// <summary>Renews the reservation while an image is copied, which can take longer than it lasts.</summary>
+    private async Task KeepReservedAsync(Task work, CancellationToken ct)
+    {
+        while (true)
+        {
+            await work.WaitAsync(StandaloneRecords.ReservationLifetime / 4, _manager.Time, ct)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (work.IsCompleted || ct.IsCancellationRequested)
+                break;
+            await TryChangeAsync(reserved =>
+                Change.Update(reserved with { Meta = reserved.Meta.Touched(_manager.Time.GetUtcNow()) }));
+        }
+        await work;
+    }
+
+    private async Task CreateVolumesAsync(NodeEngine engine, CancellationToken ct)
+    {
+        var state = _manager.Store.Current;
+        foreach (var volume in UnplacedVolumes(state).Where(one => CurrentCopies.Of(state, one.Name).Length == 0))
+            await engine.CallAsync(HttpMethod.Post, "/volumes/create", new JsonObject
+            {
+                ["Name"] = volume.Name,
+                ["Driver"] = volume.Driver,
+                ["DriverOpts"] = volume.Options.ToJson(),
+                ["Labels"] = volume.Labels.ToJson(),
+            }, ct);
+        await _manager.UntilAcceptedAsync(latest => UnplacedVolumes(latest).Select(Change.Delete), ct);
+    }
+
+    private IEnumerable<UnplacedVolume> UnplacedVolumes(StateSnapshot state) =>
+        request.Volumes.Select(name => state.UnplacedVolumes.GetValueOrDefault(name)).OfType<UnplacedVolume>();
+
+    private async Task TryChangeAsync(Func<StandaloneContainer, Change> change)
+    {
+        try
+        {
+            await _manager.UntilAcceptedAsync(
+                _ => Reservation is { } stored ? [change(stored)] : [], CancellationToken.None);
+        }
+        catch (Exception e) when (e is ApiException or ProposalException)
+        {
+            // The leader confirms or removes the reservation later.
+        }
+    }
+}

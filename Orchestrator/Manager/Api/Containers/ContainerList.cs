@@ -1,0 +1,123 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Containers;
+
+/// <summary><c>docker ps</c>.</summary>
+internal static class ContainerList
+{
+    /// <summary>Classic Swarm's status of a container on an unreachable node.</summary>
+    private const string HostDown = "Host Down";
+
+    public static async Task RespondAsync(HttpContext http, EngineView view)
+    {
+        if (!view.IsCluster)
+        {
+            await JsonTree.RespondAsync(http,
+                view.Engines is [var local] ? (await ReadAsync(http, view, local, http.Target())).ToJson() : []);
+            return;
+        }
+        var (filters, state) = (ListFilters.Unchecked(http), view.Manager.Store.Current);
+        view = view.Only(filters[EngineFilters.Node]);
+        if (view.Engines.Length > 1 && filters["before"].Count + filters["since"].Count > 0)
+            throw ApiException.Bad("the filters 'before' and 'since' apply to one node: add --filter node=NAME");
+        var target = EngineFilters.TargetOf(http, filters, key => filters[key].Select(value => key switch
+        {
+            "network" => NetworkIds.InCluster(state, value)?.Spec.Name ?? value,
+            "name" or "volume" when value.Split('/', 2) is [var node, _] && view.Find(node) is not null =>
+                throw ApiException.Bad($"filter {key}={value}: give the node separately, as --filter node={node}"),
+            _ => value,
+        }));
+        var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
+        var all = found.Concat(missing.Select(node =>
+            LastKnown(state, node.Engine.Node!.Id, filters, http.Flag("all")) switch
+            {
+                // Compose would recreate a container whose mounts it cannot see, and lose its anonymous volumes.
+                [_, ..] when EngineFilters.AreOfCompose(filters) => throw ApiException.Unavailable(
+                    $"the project has containers on an unreachable node: {node.Error}", ErrorCodes.EngineUnreachable),
+                var known => (node.Engine, Value: known),
+            }));
+        var containers = new List<JsonNode>();
+        foreach (var (engine, listed) in all)
+            foreach (var container in listed)
+            {
+                ContainerNodes.AddToListed(container, engine.Node!);
+                containers.Add(container);
+            }
+        var limit = int.TryParse(http.Argument("limit"), out var count) && count > 0 ? count : int.MaxValue;
+        await JsonTree.RespondAsync(
+            http, containers.OrderByDescending(container => container.Number("Created")).Take(limit).ToJson());
+    }
+
+    private static async Task<JsonNode[]> ReadAsync(HttpContext http, EngineView view, NodeEngine engine, string target)
+    {
+        var list = await engine.GetAsync(target, http.RequestAborted, http.Version());
+        // A pod is shown by its main container.
+        JsonNode[] containers = [.. list.Items().Where(container => http.Flag("all") || !IsPodMember(container))];
+        (list as JsonArray)?.Clear();
+        Array.ForEach(containers, SecretRedaction.OfListed);
+        await NetworkIds.ToClientAsync(view, engine, containers, http.RequestAborted);
+        return containers;
+    }
+
+    private static bool IsPodMember(JsonNode container) => container.Field("Labels").Text(LabelNames.Member)
+        .StartsWith($"{container.Field("Labels").Text(LabelNames.TaskId)}/", StringComparison.Ordinal);
+
+    /// <summary>The containers of an unreachable node, as far as the cluster state knows them.</summary>
+    private static JsonNode[] LastKnown(StateSnapshot state, NodeId node, ListFilters filters, bool all)
+    {
+        if (filters.Keys.Except([EngineFilters.Node, "label", "name", "id"]).Any())
+            return [];
+        var isOld = state.Node(node) is { IsReady: true } ready
+            && !ready.Description.Abilities.HasFlag(AgentAbilities.TaskSockets);
+        var tasks = state.TasksOn(node).Values
+            .Where(task => task.Status.Container is { ContainerId.Length: > 0 })
+            .Select(task => OfTask(state, task));
+        return
+        [
+            .. state.Standalones.Values.Where(container => container.NodeId == node && container.ContainerId != "")
+                .Concat(tasks)
+                .Where(container => (all || container.IsActive) && filters.Labels("label", container.Labels)
+                    && filters.AnyPrefix("id", container.ContainerId)
+                    && filters.Any("name", pattern => ClientPattern.TryParse(pattern, out _) is { } regex
+                        && (regex.IsMatch(container.Name) || regex.IsMatch($"/{container.Name}"))))
+                .Select(container => new JsonObject
+                {
+                    ["Id"] = container.ContainerId,
+                    ["Names"] = new JsonArray($"/{container.Name}"),
+                    ["Image"] = container.Image,
+                    ["Command"] = "",
+                    ["Created"] = container.Meta.CreatedAt.ToUnixTimeSeconds(),
+                    ["Ports"] = new JsonArray(),
+                    ["Labels"] = container.Labels.ToJson(),
+                    ["State"] = "unknown",
+                    ["Status"] = isOld ? "Unknown (older swarmnet)" : HostDown,
+                    ["HostConfig"] = new JsonObject(),
+                    ["NetworkSettings"] = new JsonObject { ["Networks"] = new JsonObject() },
+                    ["Mounts"] = new JsonArray(),
+                }),
+        ];
+    }
+
+    private static StandaloneContainer OfTask(StateSnapshot state, ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        return new StandaloneContainer
+        {
+            Id = task.Key,
+            Meta = task.Meta,
+            NodeId = task.NodeId!.Value,
+            Name = $"{state.NameOf(task)}.{task.Id}",
+            ContainerId = task.Status.Container!.ContainerId,
+            Image = spec.Template.Container.Image,
+            IsActive = !task.Status.State.IsTerminal(),
+            Labels = spec.Template.Container.Labels.SetItem(LabelNames.TaskId, task.Key)
+                .SetItem("com.docker.swarm.service.name", spec.Name),
+        };
+    }
+}

@@ -1,0 +1,73 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Containers;
+
+/// <summary>A container and its engine.</summary>
+/// <param name="Id">a name or id that the engine knows</param>
+internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, string Id)
+{
+    /// <summary>The engine's path and query for a request to this container.</summary>
+    /// <param name="action">empty, or the rest of the path from its slash on</param>
+    public string TargetOf(HttpContext http, string action) =>
+        $"/containers/{Uri.EscapeDataString(Id)}{action}{http.Request.QueryString.ToUriComponent()}";
+}
+
+/// <summary>Finds the node of a container or an exec: in the cluster state if possible, else by asking all.</summary>
+internal static class ContainerLocator
+{
+    private const int ShortId = 12;
+
+    /// <param name="text">a name, an id, a prefix of an id, or one of these after <c>NODE/</c></param>
+    public static async Task<LocatedContainer> FindAsync(EngineView view, string text, CancellationToken ct)
+    {
+        var missing = $"No such container: {text}";
+        text = text.TrimStart('/');
+        if (!view.IsCluster)
+            return view.Engines is [var local] ? new(view, local, text) : throw ApiException.Missing(missing);
+        if (text.Split('/', 2) is [var node, var name])
+            return new(view, view.Find(node) ?? throw ApiException.Missing(missing), name);
+        if (view.Of(view.Clients.Recall(text) ?? NodeOf(view.Manager.Store.Current, text)) is { } known)
+            return new(view, known, text);
+        var results = await view.SearchAsync(
+            engine => engine.FindAsync($"/containers/{Uri.EscapeDataString(text)}/json", ct), ct);
+        // A name takes precedence over the prefix of an id, as on one engine.
+        if (results.Found.Where(found => found.Value.Text("Name") == $"/{text}").ToImmutableArray()
+            is { IsEmpty: false } named)
+            results = results with { Found = named };
+        results.RequireUnique("container", text);
+        var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(missing);
+        view.Clients.Remember(container.Text("Id"), holder);
+        return new(view, holder, container.Text("Id"));
+    }
+
+    public static async Task<NodeEngine> FindExecAsync(EngineView view, HttpContext http)
+    {
+        var (id, ct) = (http.RouteText("id"), http.RequestAborted);
+        var missing = $"No such exec instance: {id}";
+        if (!view.IsCluster)
+            return view.Engines is [var local] ? local : throw ApiException.Missing(missing);
+        if (view.Of(view.Clients.Recall(id)) is { } known)
+            return known;
+        var results = await view.SearchAsync(
+            engine => engine.FindAsync($"/exec/{Uri.EscapeDataString(id)}/json", ct), ct);
+        return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(missing);
+    }
+
+    private static NodeId? NodeOf(StateSnapshot state, string text)
+    {
+        if (state.Named(StoredKinds.Standalones, text) is { ContainerId.Length: > 0 } named && named.Name == text)
+            return named.NodeId;
+        // The name of a task's container ends with the task's id.
+        if (state.Task(new TaskId(text[(text.LastIndexOf('.') + 1)..])) is { } owner && text.Contains('.'))
+            return owner.NodeId;
+        if (text.Length < ShortId || !text.All(char.IsAsciiHexDigitLower))
+            return null;
+        return state.Standalones.Values.FirstOrDefault(container => Matches(container.ContainerId))?.NodeId
+            ?? state.Tasks.Values.FirstOrDefault(task => Matches(task.Status.Container?.ContainerId))?.NodeId;
+
+        bool Matches(string? id) => id?.StartsWith(text, StringComparison.Ordinal) == true;
+    }
+}

@@ -1,0 +1,200 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Engines;
+
+namespace Orchestrator.Manager.Api.Containers;
+
+/// <summary>Decides the node of a new standalone container. Pure.</summary>
+/// <param name="surveys">of the engines that responded</param>
+/// <param name="unreachable">why the others did not</param>
+/// <param name="self">the manager that has the request</param>
+internal sealed class ContainerPlanner(
+    ContainerRequest request, IReadOnlyDictionary<NodeId, NodeSurvey> surveys,
+    IReadOnlyDictionary<NodeId, string> unreachable, NodeId? self)
+{
+    /// <summary>Compose creates a container's replacement, with the same labels, before it stops the old one.</summary>
+    private static readonly string[] ComposeIdentity =
+        ["com.docker.compose.project", "com.docker.compose.service", "com.docker.compose.container-number"];
+
+    /// <returns>the record that reserves the container's name and resources</returns>
+    /// <exception cref="ApiException">never a 404, which clients take for a missing image</exception>
+    public StandaloneContainer Plan(StateSnapshot state, string id, DateTimeOffset now, UsageSnapshot? usage = null)
+    {
+        RequireFreeName(state);
+        var predecessor = PredecessorOf(state);
+        List<Requirement> requirements =
+            [.. request.Dependencies.Select(Beside), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
+        if (WithImage(state) is { } image)
+            requirements.Add(image);
+        foreach (var volume in request.Volumes)
+            if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
+                requirements.Add(requirement);
+        // On another node the engine would create host paths as empty directories.
+        if (request.MountsHostPaths && (predecessor?.NodeId ?? self) is { } home
+            && state.Node(home) is { Description.RunsImages: true } host && IsEligible(host, requirements))
+            requirements.Add(new Requirement([home],
+                $"the bind mounts mean paths on {host.Description.Hostname}; a constraint selects another node"));
+        var spec = request.Spec with
+        {
+            Template = request.Spec.Template with
+            {
+                Networks =
+                [
+                    .. request.Networks.Select(name => NetworkIds.InCluster(state, name)).OfType<SwarmNetwork>()
+                        .Distinct().Select(network => new NetworkAttachment { Network = network.Key }),
+                ],
+            },
+        };
+        var placement = ContainerPlacement.Choose(
+            predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!,
+            spec, node => ObjectionTo(node, requirements), predecessor?.NodeId, id, usage);
+        var chosen = placement.Node?.Id ?? throw NoNode(placement.Refusals);
+        return new StandaloneContainer
+        {
+            Id = id,
+            Meta = ObjectMeta.New(now),
+            NodeId = chosen,
+            Name = request.Name,
+            Image = request.Image,
+            Labels = spec.Template.Container.Labels,
+            Reservations = spec.Template.Resources!.Reservations!,
+            Ports = spec.Endpoint!.Ports,
+            Volumes = [.. request.Volumes.Select(name => CurrentCopies.On(state, chosen, name).EngineName)],
+            IsActive = true,
+        };
+    }
+
+    /// <summary>Stores a planned container, unless another was placed since that state.</summary>
+    public static Change[] Reserve(StateSnapshot state, StandaloneContainer planned) =>
+    [
+        Change.Create(planned),
+        state.All(StoredKinds.StandaloneSequences).Values.FirstOrDefault() is { } sequence
+            ? Change.Update(sequence)
+            : Change.Create(new StandaloneSequence { Meta = planned.Meta }),
+    ];
+
+    private static ApiException NoNode(ImmutableArray<string> refusals)
+    {
+        const int Shown = 10;
+        var rest = refusals.Length > Shown ? $"; and {refusals.Length - Shown} more nodes" : "";
+        return ApiException.Conflict(
+            $"no suitable node ({string.Join("; ", refusals.Take(Shown))}{rest})", ErrorCodes.NoSuitableNode);
+    }
+
+    private string? ObjectionTo(Node node, List<Requirement> requirements) =>
+        !node.Description.RunsImages ? "the node runs tasks as plain processes"
+        : !surveys.ContainsKey(node.Id) ? unreachable.GetValueOrDefault(node.Id, "the node is not available")
+        : requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.Objection;
+
+    private void RequireFreeName(StateSnapshot state)
+    {
+        if (request.Name.Length == 0)
+            return;
+        var holder = state.Named(StoredKinds.Standalones, request.Name)?.ContainerId
+            ?? surveys.Values.Select(survey => survey.Named(request.Name)?.Text("Id")).FirstOrDefault(id => id != null);
+        if (holder is not null)
+            throw ContainerRequest.NameConflict(request.Name, holder);
+    }
+
+    private StandaloneContainer? PredecessorOf(StateSnapshot state)
+    {
+        var labels = request.Spec.Template.Container.Labels;
+        return !ComposeIdentity.All(labels.ContainsKey) || IsOneOff(labels) ? null
+            : state.Standalones.Values.FirstOrDefault(other => !IsOneOff(other.Labels)
+                && ComposeIdentity.All(label => other.Labels.GetValueOrDefault(label) == labels[label]));
+
+        static bool IsOneOff(ImmutableSortedDictionary<string, string> labels) =>
+            labels.GetValueOrDefault("com.docker.compose.oneoff") == "True";
+    }
+
+    /// <param name="text">a name or id, optionally after <c>NODE/</c></param>
+    private Requirement Beside(string text)
+    {
+        var name = text[(text.LastIndexOf('/') + 1)..];
+        var nodes = Where(survey => survey.Named(name) is not null) is { Count: > 0 } named ? named
+            : Where(survey => name.Length > 0 && survey.HasIdPrefix(name));
+        return nodes.Count > 0
+            ? new Requirement(nodes, $"container {text} is on another node")
+            : throw ApiException.Bad($"No such container: {text}{UnreachableNote}");
+    }
+
+    private IEnumerable<Requirement> OnNetwork(StateSnapshot state, string name)
+    {
+        if (NetworkIds.InCluster(state, name) is { } network)
+        {
+            NetworkIds.RequireAttachable(network);
+            return [];
+        }
+        return Where(survey => survey.Networks.Any(local => local.IsNamed(name))) is { Count: > 0 } nodes
+            ? [new Requirement(nodes, $"network {name} is local to another node")]
+            : throw ApiException.Bad($"network {name} not found{UnreachableNote}");
+    }
+
+    /// <returns>null unless only workers have the image, and it did not come from a registry</returns>
+    private Requirement? WithImage(StateSnapshot state) =>
+        Where(survey => survey.Image is not null) is { Count: > 0 } nodes
+        && nodes.All(node => state.Node(node)?.Spec.Role != NodeRole.Manager
+            && surveys[node].Image.Texts("RepoDigests").IsEmpty)
+            ? new Requirement(nodes, $"image {request.Image} is only on workers; build or load it on a manager")
+            : null;
+
+    /// <summary>A container follows its data, and never gets an empty volume because the data's node is down.</summary>
+    /// <returns>null when the volume does not exist yet</returns>
+    private Requirement? WithVolume(
+        StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
+    {
+        var nodes = Where(survey => survey.Volumes.Contains(name));
+        nodes.UnionWith(state.Standalones.Values.Where(other => other.Volumes.Contains(name)).Select(c => c.NodeId));
+        nodes.UnionWith(state.Nodes.Values
+            .Where(node => !surveys.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
+            .Select(node => node.Id));
+        var current = CurrentCopies.Of(state, name);
+        if (current.Length > 0)
+        {
+            nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Refusal.Length > 0);
+            nodes.UnionWith(current.Select(copy => copy.NodeId));
+        }
+        if (predecessor is not null && nodes.Contains(predecessor.NodeId)
+            && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
+            nodes = [predecessor.NodeId];
+        else if (current is [{ IsBound: true } bound]
+            && (state.Node(bound.NodeId) is { } home ? IsEligible(home, others) : nodes.Count == 1))
+            return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}"
+                + (state.Node(bound.NodeId) is { IsDown: false }
+                    ? ""
+                    : $" ({VolumeAdvice.Lost(EngineNames.Arguments(name))})"));
+        Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
+        if (holders.Length == 0)
+            return state.Nodes.Values.FirstOrDefault(node => node.Description.RunsImages && IsEligible(node, others)
+                && !surveys.ContainsKey(node.Id) && !node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+                is { } old
+                    ? throw ApiException.Conflict($"volume {name} may be on {Hostname(old)}, whose swarmnet is too old "
+                        + $"to report it: upgrade that node, or add -e constraint:node!={Hostname(old)}")
+                    : null;
+        Node[] eligible = [.. holders.Where(node => IsEligible(node, others))];
+        if (eligible.Length > 1 && eligible.Any(node => node.Description.Volumes?.Find(name)?.IsLocal != false))
+            throw ApiException.Conflict(
+                $"volume {name} exists on {string.Join(" and ", eligible.Select(Hostname))}, with separate data: "
+                + $"choose one with -e constraint:node=={Hostname(eligible[0])}");
+        return new Requirement(nodes, $"volume {name} is on {string.Join(" and ", holders.Select(Hostname))}");
+
+        static string Hostname(Node node) => node.Description.Hostname;
+    }
+
+    /// <summary>The request allows the node, whatever its state and free resources.</summary>
+    private bool IsEligible(Node node, List<Requirement> requirements) =>
+        ContainerPlacement.MeetsConstraints(node, request.Spec)
+        && requirements.All(requirement => requirement.Nodes.Contains(node.Id));
+
+    private string UnreachableNote => unreachable.Count == 0 ? "" : $" ({string.Join("; ", unreachable.Values)})";
+
+    private HashSet<NodeId> Where(Func<NodeSurvey, bool> has) =>
+        [.. surveys.Where(survey => has(survey.Value)).Select(survey => survey.Key)];
+
+    /// <param name="Objection">the reason against every other node</param>
+    private sealed record Requirement(HashSet<NodeId> Nodes, string Objection);
+}

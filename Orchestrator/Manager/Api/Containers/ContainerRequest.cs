@@ -1,0 +1,180 @@
+using System.Globalization;
+using System.Net;
+using System.Text.Json.Nodes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Containers;
+
+/// <summary>What the body of <c>POST /containers/create</c> requires of a node. Pure.</summary>
+internal sealed class ContainerRequest
+{
+    private const string SharedPrefix = "container:";
+
+    /// <summary>The labels are stored in the Raft log.</summary>
+    private const int MaxLabelCharacters = 256 * 1024;
+
+    private static readonly string[] SharedLists = ["Links", "VolumesFrom"];
+    private static readonly string[] SharedModes = ["NetworkMode", "PidMode", "IpcMode"];
+
+    /// <summary>Classic Swarm's environment entries, and the labels that keep them.</summary>
+    private static readonly (string Prefix, string Label)[] Carriers =
+    [
+        ("constraint:", "com.docker.swarm.constraints"), ("affinity:", "com.docker.swarm.affinities"),
+        ("whitelist:", "com.docker.swarm.whitelists"),
+    ];
+
+    /// <exception cref="ApiException">an expression is invalid, or the request asks for rescheduling</exception>
+    public ContainerRequest(string name, JsonObject body)
+    {
+        (Name, Body) = (name.TrimStart('/'), body);
+        Spec = new ServiceSpec
+        {
+            Name = Name,
+            Labels = body.Map("Labels").Where(label => label.Key == ServiceOptions.Strategy.Label)
+                .ToImmutableSortedDictionary(StringComparer.Ordinal),
+            Template = new()
+            {
+                Container = new() { Image = Image, Env = body.Texts("Env"), Labels = body.Map("Labels") },
+                Resources = new() { Reservations = Reservations() },
+            },
+            Endpoint = new() { Ports = [.. FixedPorts().Distinct()] },
+        };
+        Validate();
+    }
+
+    public string Name { get; }
+
+    public JsonObject Body { get; }
+
+    /// <summary>The container as the scheduler sees it.</summary>
+    public ServiceSpec Spec { get; }
+
+    public string Image => Body.Text("Image");
+
+    /// <summary>Containers that must be on the same node.</summary>
+    public IEnumerable<string> Dependencies => Host.Texts("Links").Concat(Host.Texts("VolumesFrom"))
+        .Concat(Endpoints.SelectMany(endpoint => endpoint.Value.Texts("Links")))
+        .Select(entry => entry.Split(':')[0].TrimStart('/'))
+        .Concat(SharedModes.Select(mode => Host.Text(mode))
+            .Where(mode => mode.StartsWith(SharedPrefix, StringComparison.Ordinal))
+            .Select(mode => mode[SharedPrefix.Length..]))
+        .Distinct();
+
+    /// <summary>Without the networks that every engine has.</summary>
+    public IEnumerable<string> Networks => NetworkNames(Body).Where(name => PredefinedNetworks.NameOf(name) is null);
+
+    public IEnumerable<string> Volumes => VolumesOf(Body);
+
+    public bool MountsHostPaths => Sources(Host, "bind").Any();
+
+    private JsonNode? Host => Body.Field("HostConfig");
+
+    private KeyValuePair<string, JsonNode?>[] Endpoints => EndpointsOf(Body).Members();
+
+    public static IEnumerable<string> VolumesOf(JsonNode body) =>
+        Sources(body.Field("HostConfig"), "volume").Distinct();
+
+    public static JsonNode? EndpointsOf(JsonNode body) => body.Field("NetworkingConfig").Field("EndpointsConfig");
+
+    /// <summary>The primary network comes first.</summary>
+    public static IEnumerable<string> NetworkNames(JsonNode body) =>
+        EndpointsOf(body).Members().Select(endpoint => endpoint.Key)
+            .Prepend(body.Field("HostConfig").Text("NetworkMode"))
+            .Where(name => name is not ("" or "default") && !name.StartsWith(SharedPrefix, StringComparison.Ordinal))
+            .Distinct();
+
+    /// <summary>In Docker's words.</summary>
+    public static ApiException NameConflict(string name, string id) => ApiException.Conflict(
+        $"Conflict. The container name \"/{name}\" is already in use by container \"{id}\". You have to remove (or "
+        + "rename) that container to be able to reuse that name.");
+
+    /// <summary>The body for the chosen engine. Expressions move from the environment to labels.</summary>
+    /// <param name="node">its prefix is removed from the names of other containers</param>
+    public JsonObject ToEngine(string id, string node)
+    {
+        var body = Body.DeepClone().AsObject();
+        var (labels, env) = (body.Map("Labels").SetItem(LabelNames.StandaloneId, id), body.Texts("Env"));
+        foreach (var (prefix, label) in Carriers)
+        {
+            var entries = env.Where(entry => entry.StartsWith(prefix, StringComparison.Ordinal)).ToArray();
+            if (entries.Length == 0)
+                continue;
+            var earlier = labels.TryGetValue(label, out var list) ? OptionTypes.JsonList.Parse(list).Value : [];
+            labels = labels.SetItem(
+                label, earlier.Union(entries.Select(entry => entry[prefix.Length..])).ToJson().ToJsonString());
+            body.Set("Env", (env = env.RemoveAll(entries.Contains)).ToJson());
+        }
+        body.Set("Labels", labels.ToJson());
+        var holders = EndpointsOf(body).Members().Select(endpoint => endpoint.Value).Append(body.Field("HostConfig"));
+        foreach (var holder in holders.OfType<JsonObject>())
+        {
+            foreach (var list in SharedLists.Where(list => holder.Field(list) is JsonArray))
+                holder.Set(list, holder.Texts(list).Select(entry => Without($"{node}/", entry)).ToJson());
+            foreach (var mode in SharedModes.Where(mode => holder.Field(mode) is not null))
+                holder.Set(mode, holder.Text(mode).Replace($"{SharedPrefix}{node}/", SharedPrefix));
+        }
+        return body;
+
+        static string Without(string prefix, string text) => text.TrimStart('/') is var name
+            && name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : text;
+    }
+
+    private void Validate()
+    {
+        var container = Spec.Template.Container;
+        if (Image.Length == 0)
+            throw ApiException.Bad("Image: no image is specified");
+        if (container.Labels.Sum(label => label.Key.Length + label.Value.Length) > MaxLabelCharacters)
+            throw ApiException.Bad($"Labels: more than the limit of {MaxLabelCharacters} characters in total");
+        if (container.Env.Contains("reschedule:on-node-failure")
+            || container.Labels.GetValueOrDefault("com.docker.swarm.reschedule-policies", "")
+                .Contains("on-node-failure", StringComparison.Ordinal))
+            throw ApiException.Bad("standalone containers are not rescheduled: use 'docker service create' instead");
+        if (OptionRules.Validate(Spec) is { } problem)
+            throw ApiException.Bad(problem);
+        SpecValidator.ValidateExpressions(Spec);
+    }
+
+    /// <summary>A limit reserves its amount, as in classic Swarm, unless a smaller reservation is given.</summary>
+    private NodeResources Reservations() => new()
+    {
+        MemoryBytes = Math.Max(0, Host.Number("MemoryReservation") is > 0 and var soft ? soft : Host.Number("Memory")),
+        NanoCpus = Host.Number("NanoCpus") is > 0 and var cpus ? cpus
+            : (long)Math.Clamp(
+                1e9 * Host.Number("CpuQuota") / (Host.Number("CpuPeriod") is > 0 and var period ? period : 100_000),
+                0, 1e15),
+    };
+
+    /// <summary>Ranges are left out: the engine picks a free port of a range.</summary>
+    private IEnumerable<PortConfig> FixedPorts()
+    {
+        var bindings = Host.Text("NetworkMode") == NodeNetworks.Host
+            ? Body.Field("ExposedPorts").Members().Select(port => (port.Key, Number: port.Key.Split('/')[0], Ip: ""))
+            : Host.Field("PortBindings").Members().SelectMany(port => port.Value.Items()
+                .Select(binding => (port.Key, Number: binding.Text("HostPort"), Ip: binding.Text("HostIp"))));
+        foreach (var (key, text, ip) in bindings)
+            if (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0)
+                yield return HostPortOf(key.Split('/') is [_, var protocol] ? protocol : "", number, ip);
+    }
+
+    public static PortConfig HostPortOf(string protocol, uint number, string ip) => new()
+    {
+        Protocol = protocol switch { "udp" => PortProtocol.Udp, "sctp" => PortProtocol.Sctp, _ => PortProtocol.Tcp },
+        Target = number,
+        Published = number,
+        Mode = PublishMode.Host,
+        HostIp = IPAddress.TryParse(ip, out var address) && !address.Equals(IPAddress.Any)
+            && !address.Equals(IPAddress.IPv6Any) ? address.ToString() : "",
+    };
+
+    private static IEnumerable<string> Sources(JsonNode? host, string type) => host.Texts("Binds")
+        .Where(bind => bind.Contains(':') && bind.StartsWith('/') == (type == "bind"))
+        .Select(bind => bind.Split(':')[0])
+        .Concat(host.Field("Mounts").Items().Where(mount => mount.Text("Type") == type)
+            .Select(mount => mount.Text("Source")))
+        .Where(source => source.Length > 0);
+}

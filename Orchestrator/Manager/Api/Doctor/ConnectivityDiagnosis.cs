@@ -1,0 +1,74 @@
+using System.Globalization;
+
+namespace Orchestrator.Manager.Api.Doctor;
+
+/// <summary>What a host's own part in the networks means. Pure.</summary>
+internal static class ConnectivityDiagnosis
+{
+    private const string Check = "traffic";
+
+    /// <summary>Others are as many more lines of the same.</summary>
+    private const int MostNamed = 10;
+
+    public static IEnumerable<Finding> Of(NetworkFacts facts)
+    {
+        if (facts.Error.Length > 0)
+            return
+            [
+                new Finding(Severity.Error, Check, $"networking is unavailable on this host: {facts.Error}",
+                    "this host gets no tasks that use a network, and its published ports reach no tasks",
+                    "fix the reported problem on this host"),
+            ];
+        Finding[] found =
+        [
+            .. facts.LacksRules ? [OfRules()] : (Finding[])[],
+            .. facts.BandwidthError.Length > 0 ? [OfBandwidth(facts.BandwidthError)] : (Finding[])[],
+            .. Some(facts.Ways.Where(way => way.Longest == 0), way => OfSilence(way, facts.DataPort)),
+            .. Some(
+                facts.Ways.Where(way => way.Longest > 0 && way.Longest < facts.TaskMtu), way => OfLength(way, facts)),
+        ];
+        return found.Length > 0 ? found : [new Finding(Severity.Ok, Check, facts.Ways.Length switch
+        {
+            0 => "published ports are forwarded to tasks",
+            1 => "the tasks of 1 other node are reachable",
+            var count => $"the tasks of {count} other nodes are reachable",
+        })];
+    }
+
+    private static Finding OfBandwidth(string error) => new(Severity.Error, Check,
+        $"bandwidth limits cannot be applied: {error}",
+        "running tasks on this host may exceed their limits, and new tasks with a limit do not start here",
+        "fix the reported problem on this host, or remove the limits");
+
+    private static Finding OfRules() => new(Severity.Warn, Check,
+        "rules for published ports were just removed from this host's firewall",
+        "published ports are unreachable on this host until the rules are restored, within 30 seconds",
+        "do not flush other programs' rules: reload only your firewall's rules instead of 'nft flush ruleset'");
+
+    private static Finding OfSilence(WayFacts way, int port) => way.IsHeard
+        ? new Finding(Severity.Error, Check,
+            $"this host's firewall drops incoming traffic on UDP {port} from the node at {way.Address}",
+            "tasks on the two nodes cannot reach each other, and published ports cannot reach that node's tasks",
+            $"allow it: {(way.Address.Contains(':', StringComparison.Ordinal) ? "ip6tables" : "iptables")} -I INPUT "
+            + $"-p udp --dport {port} -s {way.Address} -j ACCEPT, "
+            + $"or ufw allow from {way.Address} to any port {port} proto udp")
+        : new Finding(Severity.Error, Check,
+            $"the node at {way.Address} does not respond on UDP {port}: no packets from it reach this host",
+            "tasks on the two nodes cannot reach each other, and published ports cannot reach that node's tasks",
+            $"allow UDP {port} from this host on that node, and in firewalls and cloud rules between the two; swarmnet "
+            + "doctor on that node shows whether its own firewall drops the traffic");
+
+    private static Finding OfLength(WayFacts way, NetworkFacts facts) => new(Severity.Error, Check,
+        string.Create(CultureInfo.InvariantCulture,
+            $"the path to the node at {way.Address} carries task packets of up to {way.Longest} bytes, "
+                + $"but the task MTU is {facts.TaskMtu}"),
+        "small responses arrive, but large ones hang",
+        "set the network interface of both hosts to the path MTU: ip link set dev eth0 mtu "
+        + Fitting(facts.DeviceMtu - facts.TaskMtu + way.Longest).ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Bridges let 4 bytes more through than they carry for sure, for the tag of a VLAN.</summary>
+    private static int Fitting(int longest) => longest / 10 * 10;
+
+    private static IEnumerable<Finding> Some(IEnumerable<WayFacts> ways, Func<WayFacts, Finding> finding) =>
+        ways.Take(MostNamed).Select(finding);
+}

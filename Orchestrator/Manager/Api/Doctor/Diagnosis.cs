@@ -1,0 +1,129 @@
+using System.Globalization;
+
+namespace Orchestrator.Manager.Api.Doctor;
+
+/// <summary>What the facts mean. Pure.</summary>
+public static class Diagnosis
+{
+    private const long MiB = 1024 * 1024;
+    private const long LeastFree = 256 * MiB;
+    private const long LittleFree = 1024 * MiB;
+    private const int LittlePercent = 10;
+
+    /// <summary>A manager holds a connection of each node, and files.</summary>
+    private const long FewOpenFiles = 4096;
+
+    /// <summary>A change waits for two of these at least, one after the other with others before it.</summary>
+    private static readonly TimeSpan SlowFlush = TimeSpan.FromMilliseconds(25);
+
+    /// <summary>Elections begin after a second of silence.</summary>
+    private static readonly TimeSpan HopelessFlush = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>In the order they are shown: what stops the cluster comes first.</summary>
+    public static ImmutableArray<Finding> Of(HostFacts facts) =>
+    [
+        OfNode(facts),
+        .. facts.Discovery is { } discovery ? DiscoveryDiagnosis.Of(discovery) : [],
+        .. facts.Group is { } group ? GroupDiagnosis.Of(group) : [],
+        .. Of(facts.Disk),
+        .. facts.Certificate is { } certificate ? [OfCertificate(certificate, facts.Now)] : (Finding[])[],
+        OfEngine(facts.Engine),
+        .. DiskDiagnosis.Of("this node", facts.Engine.DiskFull),
+        .. MemoryDiagnosis.Of("this node", facts.Engine.MemoryPressure),
+        .. OfKernel(facts),
+        .. facts.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],
+    ];
+
+    public static ImmutableArray<Finding> Of(DiskFacts disk) =>
+        disk.TotalBytes > 0 ? [OfFlush(disk), OfSpace(disk)] : [OfFlush(disk)];
+
+    private static Finding OfNode(HostFacts facts) => facts.Node switch
+    {
+        { IsLocked: true } => new Finding(
+            Severity.Error, "node", "this manager is locked, because autolock is on and its daemon has restarted",
+            "it does not count towards the quorum, and the other managers treat its node as down",
+            "run swarmnet unlock; swarmnet unlock-key on a running manager shows the key"),
+        { Error.Length: > 0 } node => new Finding(
+            Severity.Error, "node", $"this {Word(node.Role)} is not working: {node.Error}",
+            "this host does not participate in the cluster until the error is resolved",
+            "check the daemon's log: journalctl -u swarmnet"),
+        { Role: LocalNodeRole.Inactive } => new Finding(Severity.Ok, "node", "this host is not part of a cluster"),
+        var node => new Finding(Severity.Ok, "node", $"this host is a {Word(node.Role)}, node {node.NodeId?.Value}"),
+    };
+
+    private static Finding OfFlush(DiskFacts disk)
+    {
+        if (disk.Flush is not { } flush)
+            return new Finding(Severity.Error, "flush", $"cannot write durably to {disk.Directory}: {disk.Error}",
+                "writes could be lost, so none are acknowledged: a manager stops, a worker forgets its tasks",
+                "check the kernel log (dmesg), free disk space or replace the disk, then restart the daemon");
+        var what = string.Create(
+            CultureInfo.InvariantCulture, $"a write is durable after {flush.TotalMilliseconds:0.0} ms");
+        if (flush < SlowFlush)
+            return new Finding(Severity.Ok, "flush", what);
+        return new Finding(flush < HopelessFlush ? Severity.Warn : Severity.Error, "flush", what,
+            "every cluster change waits for the disk, and a manager this slow may lose leadership",
+            $"put {disk.Directory} on a local SSD that nothing else writes to");
+    }
+
+    private static Finding OfSpace(DiskFacts disk)
+    {
+        var percent = 100.0 * disk.FreeBytes / disk.TotalBytes;
+        var what = string.Create(
+            CultureInfo.InvariantCulture, $"{disk.FreeBytes / MiB} MiB ({percent:0} %) are free at {disk.Directory}");
+        var severity = disk.FreeBytes < LeastFree ? Severity.Error
+            : disk.FreeBytes < LittleFree || percent < LittlePercent ? Severity.Warn
+            : Severity.Ok;
+        return severity == Severity.Ok
+            ? new Finding(severity, "space", what)
+            : new Finding(severity, "space", what,
+                "a daemon whose disk is full stops; its tasks keep running, unmanaged",
+                "remove old images (docker image prune) or task logs, or use a larger disk");
+    }
+
+    private static Finding OfCertificate(CertificateFacts certificate, DateTimeOffset now)
+    {
+        var left = certificate.NotAfter - now;
+        var until = certificate.NotAfter.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
+        if (now < certificate.NotBefore)
+            return new Finding(Severity.Error, "certificate", "this node's certificate is not valid yet",
+                "other nodes reject this node", "correct this host's clock");
+        if (left <= TimeSpan.Zero)
+            return new Finding(Severity.Error, "certificate", $"this node's certificate expired at {until} UTC",
+                "other nodes reject this node",
+                "correct the clock if it is wrong; otherwise restart the daemon on a manager, "
+                + "or leave and rejoin on a worker");
+        // Renewal begins between 50 and 80 % of its time: so late it has failed for some time.
+        return left < (certificate.NotAfter - certificate.NotBefore) / 5
+            ? new Finding(Severity.Warn, "certificate", $"this node's certificate expires at {until} UTC",
+                "renewal is overdue, and other nodes reject this node once the certificate expires",
+                "check that the cluster has a leader and this host can reach it; the daemon's log shows what failed")
+            : new Finding(Severity.Ok, "certificate", $"this node's certificate is valid until {until} UTC");
+    }
+
+    private static Finding OfEngine(EngineFacts engine) => engine.Error.Length > 0
+        ? new Finding(Severity.Error, "engine", engine.Error, "this node gets no new tasks",
+            "start the engine (systemctl start docker), or check the daemon's --docker-host and --runtime")
+        : new Finding(Severity.Ok, "engine", engine.Runtime == "docker"
+            ? "the engine is responding"
+            : "tasks run as plain processes, without an engine");
+
+    private static IEnumerable<Finding> OfKernel(HostFacts facts)
+    {
+        if (facts.Engine is { Runtime: "docker", CgroupVersion: 1 })
+            yield return new Finding(Severity.Warn, "cgroups", "this host uses cgroup v1",
+                "container engines and systemd are dropping cgroup v1, and its memory limits are less accurate",
+                "boot with systemd.unified_cgroup_hierarchy=1");
+        if (facts.Engine.OpenFiles is { } files && files < FewOpenFiles)
+            yield return new Finding(Severity.Warn, "files", $"the daemon is limited to {files} open files",
+                "each cluster node and each log reader needs a file descriptor",
+                "set LimitNOFILE=65536 in the daemon's systemd unit, or run ulimit -n 65536 before starting it");
+    }
+
+    private static string Word(LocalNodeRole role) => role switch
+    {
+        LocalNodeRole.Manager => "manager",
+        LocalNodeRole.Worker => "worker",
+        LocalNodeRole.Inactive => "host",
+    };
+}

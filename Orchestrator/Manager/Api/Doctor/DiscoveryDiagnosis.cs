@@ -1,0 +1,68 @@
+namespace Orchestrator.Manager.Api.Doctor;
+
+/// <summary>Of a daemon with <c>--discovery</c>. Problems are empty if there are none.</summary>
+public sealed record DiscoveryFacts
+{
+    public required string Url { get; init; }
+
+    /// <summary>How many addresses the source lists.</summary>
+    public int Addresses { get; init; }
+
+    public string Ignored { get; init; } = "";
+
+    /// <summary>Why the source cannot be read.</summary>
+    public string Error { get; init; } = "";
+
+    /// <summary>Null unless an unattended join is pending; empty during its first attempt.</summary>
+    public string? JoinProblem { get; init; }
+
+    /// <summary>The file that prevents an unattended join, if there is one.</summary>
+    public string? FormerNodeFile { get; init; }
+
+    public string SearchProblem { get; init; } = "";
+
+    public string RegistrationProblem { get; init; } = "";
+}
+
+internal static class DiscoveryDiagnosis
+{
+    private const string Check = "discovery";
+    private const string Consequence = "new nodes cannot join, and nodes cannot find managers that have moved";
+
+    public static IEnumerable<Finding> Of(DiscoveryFacts facts)
+    {
+        if (facts.JoinProblem is "")
+            yield return new Finding(Severity.Warn, "join", "this host is trying to join a cluster",
+                "it runs no tasks until it has joined", "run swarmnet doctor again in a moment");
+        else if (facts.JoinProblem is { } problem)
+            yield return new Finding(Severity.Error, "join", $"this host cannot join a cluster yet: {problem}",
+                "it runs no tasks until it has joined; the daemon keeps retrying",
+                "check --join-token-file and --discovery, and that a manager runs and can be reached");
+        if (facts.FormerNodeFile is { } file)
+            yield return new Finding(Severity.Warn, "join", "this host left its cluster or was removed from it",
+                "it does not join automatically, although --join-token-file is set",
+                $"to join again, delete {file} or run swarmnet join");
+        yield return OfSource(facts);
+        if (facts.RegistrationProblem.Length > 0)
+            yield return new Finding(Severity.Warn, Check,
+                $"this manager cannot register itself: {facts.RegistrationProblem}",
+                "its entry expires, and other nodes cannot discover it",
+                "check that the store runs, and that the credentials in --discovery-opt allow writes");
+        if (facts.SearchProblem.Length > 0)
+            yield return new Finding(Severity.Error, Check, $"this node cannot find the leader: {facts.SearchProblem}",
+                "its tasks keep running, but it receives no changes",
+                $"check that a quorum of managers runs, and that {facts.Url} lists their addresses");
+    }
+
+    private static Finding OfSource(DiscoveryFacts facts) => facts switch
+    {
+        { Error.Length: > 0 } => new Finding(Severity.Warn, Check, $"cannot read {facts.Url}: {facts.Error}",
+            Consequence, "check the source, --discovery and --discovery-opt"),
+        { Ignored.Length: > 0 } => new Finding(Severity.Warn, Check, $"{facts.Url}: {facts.Ignored}",
+            "such entries are ignored", "correct or remove them"),
+        { Addresses: 0 } => new Finding(Severity.Warn, Check, $"{facts.Url} lists no managers",
+            Consequence, "add the managers' addresses; for a store, start the managers with the same --discovery"),
+        { Addresses: 1 } => new Finding(Severity.Ok, Check, $"{facts.Url} lists 1 address"),
+        _ => new Finding(Severity.Ok, Check, $"{facts.Url} lists {facts.Addresses} addresses"),
+    };
+}

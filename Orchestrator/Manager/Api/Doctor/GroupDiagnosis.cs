@@ -1,0 +1,81 @@
+using System.Globalization;
+
+namespace Orchestrator.Manager.Api.Doctor;
+
+/// <summary>What the facts about the managers' group mean. Pure.</summary>
+internal static class GroupDiagnosis
+{
+    /// <summary>Certificates and times shown stand up to more; whoever reads logs of two hosts does not.</summary>
+    private static readonly TimeSpan SmallSkew = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan LargeSkew = TimeSpan.FromMinutes(5);
+
+    public static IEnumerable<Finding> Of(GroupFacts group) =>
+    [
+        OfQuorum(group),
+        .. group.LostData.Length > 0 ? [OfLoss(group.LostData)] : (Finding[])[],
+        .. group.Peers.Select(OfPeer),
+        .. group.Peers.Where(peer => peer.Answer is not null).Select(peer => OfClock(peer.Address, peer.Answer!)),
+    ];
+
+    private static Finding OfQuorum(GroupFacts group)
+    {
+        var quorum = (group.Voters / 2) + 1;
+        var margin = group.Reachable - quorum;
+        var what = $"{Managers(group.Voters)}, {group.Reachable} reachable: ";
+        if (margin < 0)
+            return new Finding(Severity.Error, "quorum", $"{what}{quorum} are needed for a quorum",
+                "nothing can be changed, and lost tasks are not replaced; running tasks keep running",
+                "restore the other managers; if they are permanently lost: swarmnet init --force-new-cluster on "
+                + "one manager");
+        if (!group.HasLeader)
+            return new Finding(Severity.Error, "quorum", $"{what}there is no leader",
+                "nothing can be changed until a leader is elected",
+                "wait a few seconds; if this persists, check that all managers can reach each other in both "
+                + "directions");
+        what += margin == 0 ? "none may fail" : $"{margin} may fail";
+        if (margin > 0 && group.Reachable == group.Voters)
+            return new Finding(Severity.Ok, "quorum", what);
+        return new Finding(Severity.Warn, "quorum", what,
+            margin > 0 ? "fault tolerance is reduced" : "the next failure blocks all cluster changes",
+            group.Voters < 3 ? "run three or five managers: swarmnet join-token manager"
+            : "bring the missing managers back, or remove them and add new ones");
+    }
+
+    private static Finding OfLoss(string lost) => new(Severity.Error, "log", $"this manager lost data: {lost}",
+        "this manager no longer votes, so that no acknowledged change is lost",
+        "remove this manager from the cluster and rejoin: swarmnet leave --force, then swarmnet join");
+
+    private static Finding OfPeer(PeerFacts peer)
+    {
+        if (!peer.IsReachable)
+            return new Finding(Severity.Error, "link", $"the manager at {peer.Address} is unreachable from this host"
+                + (peer.Problem.Length > 0 ? $": {peer.Problem}" : ""),
+                "that manager counts as failed",
+                "check that its daemon is running and that its port is open to this host");
+        return peer.Answer is { ReachesUs: false }
+            ? new Finding(Severity.Error, "link",
+                $"the manager at {peer.Address} is reachable, but cannot reach this manager",
+                "that manager cannot vote for this manager or follow it as leader",
+                "open this host's cluster port to that manager, and check this manager's advertised address")
+            : new Finding(Severity.Ok, "link", peer.Answer is null
+                ? $"the manager at {peer.Address} is reachable"
+                : $"the manager at {peer.Address} is reachable, and can reach this manager");
+    }
+
+    private static Finding OfClock(string address, PeerAnswer answer)
+    {
+        var surely = answer.Ahead.Duration() - (answer.RoundTrip / 2);
+        var direction = answer.Ahead > TimeSpan.Zero ? "ahead of" : "behind";
+        if (surely < SmallSkew)
+            return new Finding(Severity.Ok, "clock", $"the clock of {address} is in sync with this host's");
+        return new Finding(surely < LargeSkew ? Severity.Warn : Severity.Error, "clock",
+            string.Create(CultureInfo.InvariantCulture,
+                $"the clock of {address} is {answer.Ahead.Duration().TotalSeconds:0.0} s {direction} this host's"),
+            "restart delays and displayed times are off by that amount, and certificates may be accepted too early or "
+            + "for too long",
+            "synchronize both hosts with a time server (chrony, systemd-timesyncd)");
+    }
+
+    private static string Managers(int count) => count == 1 ? "1 manager" : $"{count} managers";
+}

@@ -1,0 +1,23 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Doctor;
+
+/// <summary>
+/// Reports stored labels that have no effect. The response to a cluster update has no field for warnings, and clients
+/// may discard the warnings about a service.
+/// </summary>
+internal static class LabelDiagnosis
+{
+    private const int MaxFindings = 20;
+
+    public static IEnumerable<Finding> Of(StateSnapshot state) =>
+        (state.Cluster is { } cluster ? LabelWarnings.Of(cluster.Spec) : [])
+            .Concat(state.Services.Values.SelectMany(service => LabelWarnings.Of(service.Spec)
+                .Concat(NetworkPolicyChecks.UnknownCallers(state, service.Spec))
+                .Select(text => service.Namespace.Length == 0 ? text : $"namespace {service.Namespace}: {text}")))
+            .Take(MaxFindings)
+            .Select(warning => new Finding(
+                Severity.Warn, "labels", warning, "the setting is not applied", "correct or remove the label"));
+}

@@ -1,0 +1,129 @@
+using System.Globalization;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Api.Doctor;
+
+/// <summary>What the cluster's state tells about its networks. Pure.</summary>
+internal static class NetworkDiagnosis
+{
+    private const int FullPercent = 100;
+
+    /// <summary>Whoever hears it from here on has time to do something.</summary>
+    private const int NearlyFullPercent = 90;
+
+    private const int MostNamed = 10;
+
+    /// <summary>Only route conflicts for a cluster that uses no networks.</summary>
+    /// <param name="examined">a node that was looked at by itself: what it says is known</param>
+    public static IEnumerable<Finding> Of(StateSnapshot state, NodeId? examined = null)
+    {
+        if (state.Cluster is not { } cluster || state.Networks.Values.All(network => network.Spec.Ingress)
+            && state.Services.Values.All(service => service.IngressPorts.IsEmpty) && !RouteIndex.HasRoutes(state))
+            return OfRoutes(state);
+        return
+        [
+            OfPools(state, cluster.Spec),
+            .. state.Networks.Values.Where(network => network.Subnet.Length > 0)
+                .Select(network => OfAddresses(state, network)).OfType<Finding>(),
+            .. OfRoutes(state),
+            .. OfNodes(state, examined),
+        ];
+    }
+
+    private static Finding OfPools(StateSnapshot state, ClusterSpec spec)
+    {
+        var pools = FreeSubnets.PoolsOf(spec).Select(AddressBlock.Parse).ToArray();
+        var all = pools.Sum(pool => SubnetsIn(pool, spec.SubnetSize));
+        var used = state.Networks.Values.SelectMany(Subnets.Of).Where(subnet => pools.Any(subnet.Overlaps))
+            .Sum(subnet => SubnetsIn(subnet, spec.SubnetSize));
+        var percent = Percent(used, all);
+        var what = string.Create(CultureInfo.InvariantCulture,
+            $"networks use {used} of the {all} subnets of {string.Join(", ", pools)}");
+        return percent < NearlyFullPercent
+            ? new Finding(Severity.Ok, "addresses", what)
+            : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses", what,
+                percent < FullPercent ? "the address pool is almost full"
+                    : "no network can be created without --subnet",
+                "remove unused networks (swarmnet network prune), or choose subnets outside the pool with --subnet");
+    }
+
+    /// <summary>Null while there are enough.</summary>
+    private static Finding? OfAddresses(StateSnapshot state, SwarmNetwork network)
+    {
+        var all = (long)UInt128.Min(AddressSpace.Of(network).Count, long.MaxValue);
+        var used = NetworkGrowth.UsedOn(state, network);
+        var percent = Percent(used, all);
+        return percent < NearlyFullPercent
+            ? null
+            : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses",
+                string.Create(CultureInfo.InvariantCulture,
+                    $"services and tasks use {used} of the {all} addresses of network {network.UniqueName}"),
+                percent < FullPercent ? "its services will soon be unable to start new tasks"
+                    : "its services cannot start new tasks",
+                NetworkGrowth.RemedyFor(state, network));
+    }
+
+    /// <summary>A node may join, or gain a route, after a subnet was chosen.</summary>
+    private static IEnumerable<Finding> OfRoutes(StateSnapshot state)
+    {
+        var routes = state.Nodes.Values.SelectMany(FreeSubnets.RoutesOf, (node, route) => (Node: node, Route: route))
+            .ToLookup(known => known.Route, known => known.Node);
+        return from network in state.Networks.Values
+               from subnet in Subnets.Of(network)
+               let conflicts = routes.Where(route => route.Key.Overlaps(subnet)).ToArray()
+               where conflicts.Length > 0
+               select new Finding(Severity.Warn, "addresses",
+                   $"subnet {subnet} of network {network.UniqueName} overlaps the route to {conflicts[0].Key} on "
+                   + Names([.. conflicts[0].DistinctBy(node => node.Id)]),
+                   "tasks on this network may not reach machines that have addresses in that subnet",
+                   "remove the network and create it again, without --subnet or with another one");
+    }
+
+    private static IEnumerable<Finding> OfNodes(StateSnapshot state, NodeId? examined)
+    {
+        var nodes = state.Nodes.Values.Where(node => node.IsReady).ToArray();
+        foreach (var node in nodes.Where(
+            node => node.Description.Networking is { Error.Length: > 0 } && node.Id != examined))
+            yield return new Finding(Severity.Error, "networks",
+                $"networking is unavailable on node {node.Description.Hostname}: {node.Description.Networking!.Error}",
+                "the node gets no tasks that use a network, and its published ports reach no tasks",
+                "fix the reported problem on the node");
+        foreach (var node in nodes.Where(node => node.Description.Networking is { ProxyError.Length: > 0 }))
+            yield return new Finding(Severity.Error, "networks",
+                $"the proxy on node {node.Description.Hostname} has a problem: "
+                + node.Description.Networking!.ProxyError,
+                "requests for domains may fail on that node, and calls from its tasks may bypass the mesh",
+                "read the daemon's log on that node");
+        foreach (var node in nodes.Where(node => node.Description.Networking is { TakenPorts.IsEmpty: false }))
+            yield return new Finding(Severity.Warn, "ports",
+                $"published ports that are not forwarded to tasks on node {node.Description.Hostname}: "
+                + string.Join(", ", node.Description.Networking!.TakenPorts.Take(MostNamed)),
+                "connections to these ports on that node reach another program, or fail",
+                "stop the program that uses the port on that node, or publish another port");
+        var older = nodes.Where(node => node.Description.Networking is null).ToArray();
+        if (older.Length > 0)
+            yield return new Finding(Severity.Warn, "networks",
+                $"a version of swarmnet without network support runs on {Names(older)}",
+                "such nodes get no tasks that use a network, and their published ports reach no tasks",
+                "upgrade swarmnet on each listed node");
+        var encrypted = state.Networks.Values.Where(network => network.Spec.IsEncrypted).ToArray();
+        var open = OpenNodes.Of(state);
+        if (encrypted.Length > 0 && open.Length > 0)
+            yield return new Finding(Severity.Error, "encryption",
+                $"{OpenNodes.Describe(open)}, and network{(encrypted.Length == 1 ? "" : "s")} {string.Join(
+                    ", ", encrypted.Take(MostNamed).Select(network => network.UniqueName))} must be encrypted",
+                "tasks on such a network wait until every node can encrypt", OpenNodes.Remedy);
+    }
+
+    /// <summary>A block that is smaller than a subnet takes a whole one: nobody else gets the rest of it.</summary>
+    private static long SubnetsIn(AddressBlock block, int size) => 1L << Math.Max(0, size - block.Prefix);
+
+    private static int Percent(long used, long all) => all == 0 ? FullPercent : (int)(used * FullPercent / all);
+
+    private static string Names(Node[] nodes) =>
+        (nodes.Length == 1 ? "node " : "nodes ")
+        + string.Join(", ", nodes.Take(MostNamed).Select(node => node.Description.Hostname))
+        + (nodes.Length > MostNamed ? $" and {nodes.Length - MostNamed} more" : "");
+}

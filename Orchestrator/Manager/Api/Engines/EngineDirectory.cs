@@ -1,0 +1,116 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>The clients of all engines that this daemon reaches. They connect only when they are used.</summary>
+internal sealed class EngineDirectory(ApiContext context) : IDisposable
+{
+    private const int MaxLocations = 10_000;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<NodeId, NodeEngine> _remote = [];
+    private readonly ConcurrentDictionary<string, NodeId> _locations = new(StringComparer.Ordinal);
+    private NodeEngine? _local;
+
+    /// <summary>Null on a host without Docker.</summary>
+    public NodeEngine? Local
+    {
+        get
+        {
+            if (context.Node.EngineSocket is not { } path)
+                return null;
+            lock (_lock)
+                return _local ??= new NodeEngine(ct => EngineSocket.ConnectAsync(path, ct), context.Time);
+        }
+    }
+
+    /// <summary>A manager's own socket shows all nodes. Every other socket shows this host.</summary>
+    public EngineView For(HttpContext http) => http.Request.Headers.Via.Contains(NodeEngine.Via)
+        ? throw new ApiException(StatusCodes.Status508LoopDetected,
+            "the socket that --docker-host names is served by swarmnet: name the Docker engine's own socket")
+        : RawConnection.KindOf(http) == ApiSocketKind.Own && context.Manager is { } manager
+            ? OfCluster(manager)
+            : new EngineView(this, null, Local is { } local ? [local] : []);
+
+    public EngineView OfCluster(ManagerContext manager)
+    {
+        var (state, self, local) = (manager.Store.Current, context.Node.Status.NodeId, Local);
+        var engines = ImmutableArray.CreateBuilder<NodeEngine>();
+        lock (_lock)
+        {
+            foreach (var (id, engine) in _remote)
+                if (state.Node(id) is null && _remote.Remove(id))
+                    engine.Dispose();
+            foreach (var node in state.Nodes.Values.Where(node => node.Description.RunsImages && !node.Status.HasLeft))
+            {
+                var engine = node.Id == self && local is not null ? local : Remote(node.Id);
+                engine.Node = node;
+                engines.Add(engine);
+            }
+        }
+        engines.Sort((one, other) => string.CompareOrdinal(one.Name, other.Name));
+        return new EngineView(this, manager, engines.ToImmutable());
+    }
+
+    /// <summary>Caches the node of a container or an exec. Their full ids never move.</summary>
+    public void Remember(string id, NodeEngine engine)
+    {
+        if (_locations.Count >= MaxLocations)
+            _locations.Clear();
+        if (engine.Node is { } node)
+            _locations[id] = node.Id;
+    }
+
+    public NodeId? Recall(string id) => _locations.TryGetValue(id, out var node) ? node : null;
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _local?.Dispose();
+            foreach (var engine in _remote.Values)
+                engine.Dispose();
+        }
+    }
+
+    private NodeEngine Remote(NodeId node) => _remote.GetValueOrDefault(node) ?? (_remote[node] = new NodeEngine(
+        async ct => await (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status))
+            .Streams.OpenAsync(node, new EngineStreamRequest(), ct),
+        context.Time));
+
+    /// <summary>Discards writes after the engine has closed: its early error response must still be read.</summary>
+    private sealed class EngineSocket(Socket socket) : NetworkStream(socket, ownsSocket: true)
+    {
+        public static async ValueTask<Stream> ConnectAsync(string path, CancellationToken ct)
+        {
+            var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            try
+            {
+                await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), ct);
+                return new EngineSocket(socket);
+            }
+            catch (Exception e)
+            {
+                socket.Dispose();
+                throw e is SocketException ? new IOException($"nothing listens on {path}") : e;
+            }
+        }
+
+        public override async ValueTask WriteAsync(
+            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            try
+            {
+                await base.WriteAsync(buffer, cancellationToken);
+            }
+            catch (IOException)
+            {
+                // The next read reports the response, or the end of the connection.
+            }
+        }
+    }
+}

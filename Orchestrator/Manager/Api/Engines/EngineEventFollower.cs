@@ -1,0 +1,123 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>Follows the events of engines for one client.</summary>
+/// <param name="send">may be called concurrently</param>
+internal sealed class EngineEventFollower(HttpContext http, ApiContext context, Func<JsonNode, Task> send)
+{
+    /// <summary>How soon the events of a node that joins or returns are followed.</summary>
+    private static readonly TimeSpan Rescan = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<NodeEngine, (Task Reading, Cursor Cursor)> _followed = [];
+
+    /// <summary>
+    /// A task's socket has both kinds of events. swarmnet's own has the engines' only on request, because released
+    /// clients expect only the cluster's.
+    /// </summary>
+    public static bool AreWanted(HttpContext http, EngineView view, ListFilters filters) =>
+        !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
+        && (RawConnection.KindOf(http) != ApiSocketKind.Own
+            || filters["type"].Any(type => type is "container" or "image") || filters["scope"].Contains("local")
+            || filters["container"].Count + filters["image"].Count > 0);
+
+    /// <summary>Returns when the engines have responded, so that the client misses no event of its next request.
+    /// </summary>
+    public async Task StartAsync(CancellationToken ct)
+    {
+        var view = context.Engines.For(http);
+        var started = Task.WhenAll(view.Engines.Select(engine => Follow(view, engine, ct).Started.Task));
+        await started.WaitAsync(view.IsCluster ? EngineView.ListPatience : NodeEngine.PingTimeout, context.Time, ct)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!view.IsCluster && _followed[view.Local].Cursor.Error is { } error)
+            throw error;
+    }
+
+    /// <summary>Ends with this host's engine. On a cluster it reconnects instead, and ends at <c>until</c>.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var until = http.Moment("until") ?? DateTimeOffset.MaxValue;
+        while (context.Engines.For(http) is { IsCluster: true } view && context.Time.GetUtcNow() < until)
+        {
+            foreach (var engine in view.Engines.Where(engine => !engine.Node!.IsDown))
+                if (!_followed.TryGetValue(engine, out var followed) || followed.Reading.IsCompleted)
+                    Follow(view, engine, ct);
+            await Task.Delay(Rescan, context.Time, ct);
+        }
+        await EndedAsync();
+        if (_followed.Values.Any(followed => followed.Cursor.Error is not null) && !context.Engines.For(http).IsCluster)
+            http.Abort();
+    }
+
+    public Task EndedAsync() => Task.WhenAll(_followed.Values.Select(followed => followed.Reading));
+
+    private Cursor Follow(EngineView view, NodeEngine engine, CancellationToken ct)
+    {
+        var cursor = _followed.GetValueOrDefault(engine).Cursor ?? new Cursor();
+        _followed[engine] = (ReadAsync(view, engine, cursor, ct), cursor);
+        return cursor;
+    }
+
+    private async Task ReadAsync(EngineView view, NodeEngine engine, Cursor cursor, CancellationToken ct)
+    {
+        try
+        {
+            using var request = await engine.RequestAsync(HttpMethod.Get, TargetOf(cursor), http.Version(), ct);
+            using var response = await engine.SendAsync(request, ct);
+            await NodeEngine.RequireSuccessAsync(response, ct);
+            cursor.Started.TrySetResult();
+            using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(ct));
+            while (await lines.ReadLineAsync(ct) is { } line)
+                if (line.Length > 0 && JsonNode.Parse(line) is { } one)
+                {
+                    cursor.Nanoseconds = one.Number("timeNano");
+                    await DecorateAsync(view, engine, one, ct);
+                    await send(one);
+                }
+        }
+        catch (Exception e) when (e is ApiException or IOException or HttpRequestException or JsonException
+            or OperationCanceledException or ObjectDisposedException)
+        {
+            cursor.Error = e as ApiException ?? ApiException.Unavailable($"{engine.Name}: {e.Message}");
+        }
+        finally
+        {
+            cursor.Started.TrySetResult();
+        }
+    }
+
+    /// <summary>After a reconnection, continues behind the last event.</summary>
+    private string TargetOf(Cursor cursor)
+    {
+        if (cursor.Nanoseconds == 0)
+            return http.Target();
+        var (seconds, rest) = Math.DivRem(cursor.Nanoseconds + 1, 1_000_000_000);
+        return "/events" + QueryString.Create(http.Request.Query.Where(argument => argument.Key != "since"))
+            .Add("since", $"{seconds}.{rest:D9}").ToUriComponent();
+    }
+
+    private static async Task DecorateAsync(EngineView view, NodeEngine engine, JsonNode one, CancellationToken ct)
+    {
+        if (one.Field("Actor") is not JsonObject actor)
+            return;
+        SecretRedaction.OfEvent(one);
+        if (one.Text("Type") == "network")
+            actor["ID"] = await NetworkIds.ToClientAsync(view, engine, actor.Text("ID"), ct);
+        if (view.IsCluster && actor.Field("Attributes") is JsonObject attributes)
+            (attributes["node.name"], attributes["node.id"]) = (engine.Name, engine.Node!.Key);
+    }
+
+    private sealed class Cursor
+    {
+        public TaskCompletionSource Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>The engine's time of its last event; 0 before the first.</summary>
+        public long Nanoseconds { get; set; }
+
+        public ApiException? Error { get; set; }
+    }
+}

@@ -1,0 +1,32 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Extensions;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>Rewrites the <c>filters</c> argument of a request that goes to several engines.</summary>
+internal static class EngineFilters
+{
+    /// <summary>Selects nodes by host name or id. Engines do not know this key.</summary>
+    public const string Node = "node";
+
+    /// <summary>Compose changes containers to match a list, so it must not get an incomplete one.</summary>
+    public static bool AreOfCompose(ListFilters filters) =>
+        filters["label"].Any(label => label.StartsWith("com.docker.compose.", StringComparison.Ordinal));
+
+    /// <summary>The request's path and query for an engine: without the node filter.</summary>
+    /// <param name="change">replaces the values of a key</param>
+    public static string TargetOf(
+        HttpContext http, ListFilters filters, Func<string, IEnumerable<string>>? change = null)
+    {
+        var query = new QueryBuilder(http.Request.Query.Where(argument => argument.Key != "filters"));
+        var kept = new JsonObject();
+        foreach (var key in filters.Keys.Where(key => key != Node))
+            kept[key] = new JsonObject((change?.Invoke(key) ?? filters[key]).Distinct()
+                .Select(value => KeyValuePair.Create(value, (JsonNode?)true)));
+        if (kept.Count > 0)
+            query.Add("filters", kept.ToJsonString());
+        return http.Request.Path.ToUriComponent() + query.ToQueryString().ToUriComponent();
+    }
+}

@@ -1,0 +1,64 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>Applies the cluster's state to the Docker requests for one engine, which knows only its containers.
+/// </summary>
+internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
+{
+    public bool IsInCluster => context.Node.Status is { Role: not LocalNodeRole.Inactive } or { IsLocked: true };
+
+    /// <returns>by name, why a volume must not be deleted</returns>
+    public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
+        IEnumerable<string> names, CancellationToken ct) =>
+        (await ReadAsync(new() { RemovedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
+        .KeptVolumes;
+
+    public async Task<KeptImages> KeptImagesAsync(CancellationToken ct) =>
+        new((await ReadAsync(new() { RemovesImages = true }, ct)).Images);
+
+    public async Task<ImmutableArray<ResolvedVolume>> ResolveAsync(IEnumerable<string> names, CancellationToken ct) =>
+        (await ReadAsync(new() { MountedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
+        .Mounts;
+
+    public async Task RequireUnusedVolumeAsync(string name, CancellationToken ct)
+    {
+        if ((await KeptVolumesAsync([name], ct)).TryGetValue(name, out var refusal))
+            throw ApiException.Conflict(refusal, ErrorCodes.InUse);
+    }
+
+    /// <param name="image">as inspected</param>
+    public async Task RequireUnusedImageAsync(string name, JsonNode image, CancellationToken ct)
+    {
+        if ((await KeptImagesAsync(ct)).BrokenByRemoving(name, image) is { } use)
+            throw ApiException.Conflict(
+                $"image {name} is in use by {(use.IsForRollback ? "a kept revision of " : "")}service {use.Service}: "
+                + "remove the service first, or free space with swarmnet image prune", ErrorCodes.InUse);
+    }
+
+    private async Task<EngineUse> ReadAsync(EngineUseRequest request, CancellationToken ct)
+    {
+        if (!IsInCluster || request is { Removes: false, MountedVolumes.IsEmpty: true })
+            return new EngineUse();
+        var use = context.Manager is { } manager
+            ? await ReadStateAsync(manager, request, ct)
+            : await context.Node.ReadEngineUseAsync(request, ct);
+        if (use is null && request.Removes)
+            throw ApiException.Unavailable("nothing was deleted, because only the managers know what services need, "
+                + "and they are unreachable, locked or of an older version: try again later");
+        return use ?? new EngineUse();
+    }
+
+    private async Task<EngineUse?> ReadStateAsync(
+        ManagerContext manager, EngineUseRequest request, CancellationToken ct)
+    {
+        if (request.Removes)
+            await FreshnessGate.ConfirmAsync(manager, ct);
+        var state = manager.Store.Current;
+        var id = engine == context.Engines.Local ? context.Node.Status.NodeId : engine.Node?.Id;
+        return id is { } known && state.Node(known) is { } node ? EngineUses.Of(state, node, request) : null;
+    }
+}

@@ -1,0 +1,194 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Audit;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>
+/// Docker's routes for images. Builds and loads use this host's engine, pulls and removals use all engines, and the
+/// others use the engine with the newest image of that name.
+/// </summary>
+internal sealed class EngineImageEndpoints(ApiContext context)
+{
+    private const string Kind = "engine-image";
+    private const string AuthHeader = "X-Registry-Auth";
+
+    private static readonly string[] NameFields = ["RepoTags", "RepoDigests"];
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/images/json", ListAsync).Requires(Verb.Read, "engine");
+        routes.MapGet("/images/get", http => ForwardAsync(http, http.Request.Query["names"].FirstOrDefault() ?? ""))
+            .Requires(Verb.Read, Kind);
+        routes.MapGet("/images/search", LocalAsync).Requires(Verb.Read, Kind);
+        routes.MapGet("/images/{**id}", ReadAsync).Requires(Verb.Read, "engine");
+        routes.MapPost("/images/create", PullAsync).Requires(Verb.Create, Kind);
+        routes.MapPost("/images/{**id}", http => ActionOf(http) is (var name, "tag" or "push")
+            ? ForwardAsync(http, name)
+            : ApiApplication.NotFoundAsync(http)).Requires(Verb.Update, Kind);
+        routes.MapDelete("/images/{**id}", RemoveAsync).Requires(Verb.Delete, Kind);
+        foreach (var path in new[] { "/images/load", "/build", "/build/cancel" })
+            routes.MapPost(path, LocalAsync).Requires(Verb.Create, Kind);
+        foreach (var path in new[] { "/session", "/grpc" })
+            routes.MapPost(path, http => context.Engines.For(http).Local.HijackAsync(http)).Requires(Verb.Create, Kind);
+    }
+
+    /// <summary>A name contains slashes, so the route cannot separate it from the action that follows.</summary>
+    private static (string Name, string Action) ActionOf(HttpContext http) =>
+        http.RouteText("id") is var path && path.LastIndexOf('/') is > 0 and var slash
+            ? (path[..slash], path[(slash + 1)..])
+            : (path, "");
+
+    private static async Task<EngineResults<JsonNode>> SearchAsync(HttpContext http, EngineView view, string name)
+    {
+        var results = await view.SearchAsync(
+            engine => ImageCopies.InspectAsync(engine, name, http.RequestAborted, http.Version()), http.RequestAborted);
+        return results.Found.IsEmpty ? throw results.NotFound($"No such image: {name}") : results;
+    }
+
+    private static EngineImage Newest(EngineResults<JsonNode> results) =>
+        ImageCopies.Newest(results.Found.Select(found => (found.Engine, (JsonNode?)found.Value)))!;
+
+    private static JsonArray NodesOf(IEnumerable<NodeEngine> engines) => engines.Select(one => one.Name).ToJson();
+
+    private Task LocalAsync(HttpContext http) => context.Engines.For(http).Local.ForwardAsync(http);
+
+    private async Task ListAsync(HttpContext http)
+    {
+        var view = context.Engines.For(http);
+        if (view is { IsCluster: false, Engines: [var local] })
+        {
+            await local.ForwardAsync(http);
+            return;
+        }
+        var filters = ListFilters.Unchecked(http);
+        var target = EngineFilters.TargetOf(http, filters);
+        var (found, _) = await view.Only(filters[EngineFilters.Node])
+            .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
+        var images = found.SelectMany(list => list.Value.Items().Select(image => new EngineImage(list.Engine, image)))
+            .GroupBy(copy => copy.Image.Text("Id"))
+            .Select(copies =>
+            {
+                var image = copies.First().Image;
+                foreach (var field in NameFields)
+                {
+                    string[] names = [.. copies.SelectMany(copy => copy.Image.Texts(field)).Distinct()];
+                    image[field] = (names.Length > 1 ? names.Where(name => name[0] != '<') : names).ToJson();
+                }
+                image["Nodes"] = NodesOf(copies.Select(copy => copy.Engine));
+                return image;
+            });
+        await JsonTree.RespondAsync(http, images.OrderByDescending(image => image.Number("Created")).ToJson());
+    }
+
+    private async Task ReadAsync(HttpContext http)
+    {
+        var (view, (name, action)) = (context.Engines.For(http), ActionOf(http));
+        // The history shows environment variables, and an archive holds files.
+        if (action != "json" && !Caller.Of(http).Has(new Permission(Verb.Read, Kind)))
+            throw new ApiException(
+                StatusCodes.Status403Forbidden, $"{Caller.Of(http).Name} lacks the permission \"read {Kind}\"");
+        if (action != "json" || !view.IsCluster)
+        {
+            await ForwardAsync(http, name);
+            return;
+        }
+        var results = await SearchAsync(http, view, name);
+        var image = Newest(results).Image;
+        image["Nodes"] = NodesOf(
+            results.Found.Where(found => found.Value.Text("Id") == image.Text("Id")).Select(found => found.Engine));
+        await JsonTree.RespondAsync(http, image);
+    }
+
+    private async Task ForwardAsync(HttpContext http, string name)
+    {
+        var view = context.Engines.For(http);
+        // A push names its tag in the query.
+        if (ActionOf(http).Action == "push" && http.Argument("tag") is { Length: > 0 } tag)
+            name = $"{name}:{tag}";
+        await (view is { IsCluster: false, Engines: [var local] }
+            ? local
+            : Newest(await SearchAsync(http, view, name)).Engine).ForwardAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        // Routing leaves an escaped slash as it is, but the engine decodes it.
+        var (view, name) = (context.Engines.For(http), Uri.UnescapeDataString(http.RouteText("id")));
+        if (view is { IsCluster: false, Engines: [var local] })
+        {
+            var guard = new EngineGuard(context, local);
+            if (guard.IsInCluster && await ImageCopies.InspectAsync(local, name, http.RequestAborted) is { } image)
+                await guard.RequireUnusedImageAsync(name, image, http.RequestAborted);
+            await local.ForwardAsync(http);
+            return;
+        }
+        var copies = (await SearchAsync(http, view, name)).Found;
+        foreach (var (engine, image) in copies)
+            await new EngineGuard(context, engine).RequireUnusedImageAsync(name, image, http.RequestAborted);
+        var (removed, errors) = (new List<JsonNode>(), new List<string>());
+        foreach (var (engine, _) in copies)
+            try
+            {
+                removed.AddRange((await engine.CallAsync(
+                    HttpMethod.Delete, http.Target(), null, http.RequestAborted, http.Version())).Items());
+            }
+            catch (ApiException e)
+            {
+                errors.Add($"{engine.Name}: {e.Message}");
+            }
+        await JsonTree.RespondAsync(http, errors.Count == 0
+            ? removed.DistinctBy(entry => entry.ToJsonString()).ToJson()
+            : throw ApiException.Conflict(string.Join("; ", errors)));
+    }
+
+    /// <summary>Reports one line for each node. Fails only when no node got the image.</summary>
+    private async Task PullAsync(HttpContext http)
+    {
+        var (view, ct) = (context.Engines.For(http), http.RequestAborted);
+        if (!view.IsCluster || http.Argument("fromImage") is not { Length: > 0 } image || view.Engines.IsEmpty)
+        {
+            await view.Local.ForwardAsync(http);
+            return;
+        }
+        await Respond.BeginAsync(http, Respond.JsonType);
+        foreach (var engine in view.Engines)
+            await WriteAsync(new() { ["id"] = engine.Name, ["status"] = $"Pulling {image}" });
+        var errors = new List<string>();
+        await foreach (var pull in Task.WhenEach(view.Engines.Select(PullOnAsync)))
+        {
+            var (engine, error) = await pull;
+            if (error is not null)
+                errors.Add(error);
+            await WriteAsync(new() { ["id"] = engine.Name, ["status"] = error is null ? "Pull complete" : error });
+        }
+        if (errors.Count == view.Engines.Length)
+        {
+            AuditTarget.Fail(http);
+            await WriteAsync(new()
+            {
+                ["error"] = errors[0], ["errorDetail"] = new JsonObject { ["message"] = errors[0] },
+            });
+        }
+
+        async Task<(NodeEngine, string?)> PullOnAsync(NodeEngine engine)
+        {
+            try
+            {
+                using var request = await engine.RequestAsync(HttpMethod.Post, http.Target(), http.Version(), ct);
+                request.Headers.TryAddWithoutValidation(AuthHeader, http.Request.Headers[AuthHeader].ToString());
+                return (engine, await ImageCopies.ErrorOfAsync(engine, request, ct));
+            }
+            catch (ApiException e)
+            {
+                return (engine, e.Message);
+            }
+        }
+
+        Task WriteAsync(JsonObject message) => http.Response.WriteAsync(message.ToJsonString() + "\r\n", ct);
+    }
+}

@@ -1,0 +1,140 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Networks;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>
+/// Prunes the containers, volumes or images of an engine that has some in use. The engine's own prune cannot spare
+/// objects by name, so this selects as the engine would, and deletes one by one.
+/// </summary>
+internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngine engine)
+{
+    /// <summary>From this API version on, pruning keeps named volumes unless the filter <c>all</c> is set.</summary>
+    public const int AnonymousPrune = 42;
+
+    private readonly EngineGuard _guard = new(context, engine);
+    private readonly CancellationToken _ct = http.RequestAborted;
+
+    /// <returns>the response; null if the engine's own prune is safe</returns>
+    public async Task<JsonNode?> VolumesAsync()
+    {
+        if (!_guard.IsInCluster || (http.Version() >= AnonymousPrune && !Switch("all", byDefault: false)))
+            return null;
+        var listed = (await engine.GetAsync("/volumes", _ct)).Field("Volumes").Items();
+        var kept = await _guard.KeptVolumesAsync(listed.Select(volume => volume.Text("Name")), _ct);
+        if (kept.Count == 0)
+            return null;
+        var filter = FilterOf("all");
+        var names = listed.Where(volume => volume.Text("Driver") == "local" && volume.Map("Options").IsEmpty
+                && filter.Fits(default, volume.Map("Labels")))
+            .Select(volume => volume.Text("Name")).Except(kept.Keys).ToArray();
+        var sizes = (names.Length == 0 ? null : await DiskUsageAsync("volume")).Field("Volumes").Items()
+            .ToLookup(volume => volume.Text("Name"), volume => Math.Max(0, volume.Field("UsageData").Number("Size")));
+        var deleted = new List<string>();
+        // Measuring and deleting take long enough for a service to be created meanwhile.
+        foreach (var name in names)
+            if ((await _guard.KeptVolumesAsync([name], _ct)).Count == 0
+                && await TryDeleteAsync($"/volumes/{Uri.EscapeDataString(name)}") is not null)
+                deleted.Add(name);
+        return new JsonObject
+        {
+            ["VolumesDeleted"] = deleted.ToJson(), ["SpaceReclaimed"] = deleted.Sum(name => sizes[name].Sum()),
+        };
+    }
+
+    /// <inheritdoc cref="VolumesAsync"/>
+    public async Task<JsonNode?> ImagesAsync()
+    {
+        if (!_guard.IsInCluster)
+            return null;
+        var (filter, onlyDangling) = (FilterOf("dangling", "until"), Switch("dangling", byDefault: true));
+        var selected = (await engine.GetAsync("/images/json", _ct)).Items()
+            .Where(image => !onlyDangling || KeptImages.TagsOf(image).Length == 0).ToArray();
+        var kept = await _guard.KeptImagesAsync(_ct);
+        if (selected.All(image => kept.UseOf(image) is null))
+            return null;
+        var ofContainers = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
+            .Select(container => container.Text("ImageID")).ToHashSet();
+        var unused = selected.Where(image => kept.UseOf(image) is null && !ofContainers.Contains(image.Text("Id"))
+            && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels"))).ToArray();
+        var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
+        var deleted = new List<JsonNode>();
+        foreach (var name in unused.SelectMany(NamesOf))
+            deleted.AddRange(await TryDeleteAsync($"/images/{name}") ?? []);
+        var after = before is null ? null : await DiskUsageAsync("image") ?? before;
+        return new JsonObject
+        {
+            ["ImagesDeleted"] = deleted.ToJson(),
+            ["SpaceReclaimed"] = Math.Max(0, before.Number("LayersSize") - after.Number("LayersSize")),
+        };
+    }
+
+    /// <summary>A task needs containers that do not run: prepared, suspended and completed init containers.</summary>
+    /// <inheritdoc cref="VolumesAsync"/>
+    public async Task<JsonNode?> ContainersAsync()
+    {
+        if (!_guard.IsInCluster)
+            return null;
+        var filter = FilterOf("until");
+        var unused = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
+            .Where(one => one.Text("State") is "created" or "exited" or "dead"
+                && !one.Map("Labels").ContainsKey(LabelNames.TaskId)
+                && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(one.Number("Created")), one.Map("Labels")))
+            .Select(one => one.Text("Id")).ToArray();
+        var sizes = (unused.Length == 0 ? null : await DiskUsageAsync("container")).Field("Containers").Items()
+            .ToLookup(one => one.Text("Id"), one => Math.Max(0, one.Number("SizeRw")));
+        var deleted = new List<string>();
+        foreach (var id in unused)
+            if (await TryDeleteAsync($"/containers/{id}") is not null)
+                deleted.Add(id);
+        return new JsonObject
+        {
+            ["ContainersDeleted"] = deleted.ToJson(), ["SpaceReclaimed"] = deleted.Sum(id => sizes[id].Sum()),
+        };
+    }
+
+    /// <summary>Without force, the engine deletes an image with several names only name by name.</summary>
+    private static IEnumerable<string> NamesOf(JsonNode image) => KeptImages.TagsOf(image)
+        .Concat(image.Texts("RepoDigests").Where(digest => !digest.StartsWith('<'))).DefaultIfEmpty(image.Text("Id"));
+
+    private PruneFilter FilterOf(params string[] keys) =>
+        new(ListFilters.Of(http, ["label", "label!", EngineFilters.Node, .. keys]), context.Time.GetUtcNow());
+
+    private bool Switch(string key, bool byDefault) => ListFilters.Unchecked(http)[key] switch
+    {
+        [] => byDefault,
+        ["1"] => true,
+        ["0"] => false,
+        [var text] when bool.TryParse(text, out var value) => value,
+        _ => throw ApiException.Bad($"Invalid filter '{key}': expected true or false"),
+    };
+
+    /// <returns>null if the engine cannot measure in time, which must not prevent freeing space</returns>
+    private async Task<JsonNode?> DiskUsageAsync(string type)
+    {
+        try
+        {
+            return await engine.GetAsync($"/system/df?type={type}", _ct);
+        }
+        catch (ApiException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Waits as long as the client does: deleting a large volume takes long.</summary>
+    /// <returns>the engine's report; null if the object is gone, or a container uses it</returns>
+    private async Task<JsonNode[]?> TryDeleteAsync(string target)
+    {
+        using var request = await engine.RequestAsync(HttpMethod.Delete, target, http.Version(), _ct);
+        using var response = await engine.SendAsync(request, _ct);
+        if ((int)response.StatusCode is StatusCodes.Status404NotFound or StatusCodes.Status409Conflict)
+            return null;
+        await NodeEngine.RequireSuccessAsync(response, _ct);
+        var report = await response.Content.ReadAsByteArrayAsync(_ct);
+        return report.Length == 0 ? [] : JsonNode.Parse(report).Items();
+    }
+}

@@ -1,0 +1,118 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>The engines that one request addresses.</summary>
+/// <param name="Manager">null when the request addresses only this host</param>
+/// <param name="Engines">ordered by host name</param>
+internal sealed record EngineView(
+    EngineDirectory Clients, ManagerContext? Manager, ImmutableArray<NodeEngine> Engines)
+{
+    /// <summary>The longest that an unreachable node delays a list, with a margin below the promised 2 s.</summary>
+    public static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1.8);
+
+    /// <summary>An engine that hangs delays only the first request by the full patience.</summary>
+    private static readonly TimeSpan RecheckPatience = TimeSpan.FromSeconds(1);
+
+    [MemberNotNullWhen(true, nameof(Manager))]
+    public bool IsCluster => Manager is not null;
+
+    /// <summary>This host's engine.</summary>
+    public NodeEngine Local => Clients.Local ?? throw ApiException.NotImplemented(
+        "this host has no Docker engine, which the request needs: use a host that runs tasks on Docker");
+
+    public NodeEngine? Of(NodeId? node) => Engines.FirstOrDefault(engine => engine.Node?.Id == node);
+
+    /// <param name="node">host name or id</param>
+    public NodeEngine? Find(string node) => Engines.Where(engine => IsNamed(engine, node))
+        .OrderBy(engine => engine.Node!.IsDown).FirstOrDefault();
+
+    /// <param name="nodes">host names or ids; none selects all</param>
+    public EngineView Only(IReadOnlyList<string> nodes) => nodes.Count == 0 ? this : this with
+    {
+        Engines =
+        [
+            .. nodes.Select(node => Find(node)
+                ?? throw ApiException.Bad($"no node that runs Docker has the name or id '{node}'")).Distinct(),
+        ],
+    };
+
+    /// <summary>
+    /// Calls all engines concurrently. An engine that responds to a ping within the patience may then take its time,
+    /// so that a busy node is not mistaken for a lost one.
+    /// </summary>
+    /// <exception cref="ApiException">an engine rejects the request</exception>
+    public async Task<EngineResults<T>> CallAllAsync<T>(
+        Func<NodeEngine, Task<T>> call, TimeSpan patience, CancellationToken ct)
+    {
+        var results = await Task.WhenAll(Engines.Select(async engine =>
+        {
+            try
+            {
+                if (engine.Node is { IsDown: true } && engine != Clients.Local)
+                    throw engine.Unreachable("its node is down");
+                await engine.PingAsync(engine.IsUnresponsive ? RecheckPatience : patience, ct);
+                return (engine, Value: await call(engine), Error: "");
+            }
+            catch (ApiException e) when (e.Status >= StatusCodes.Status500InternalServerError)
+            {
+                return (engine, Value: default(T)!,
+                    Error: e.Code == ErrorCodes.EngineUnreachable ? e.Message : $"{engine.Name}: {e.Message}");
+            }
+        }));
+        return new(
+            [.. results.Where(result => result.Error.Length == 0).Select(result => (result.engine, result.Value))],
+            [.. results.Where(result => result.Error.Length > 0).Select(result => (result.engine, result.Error))]);
+    }
+
+    /// <summary>Calls all engines for a list, and names the unreachable nodes in a header.</summary>
+    public async Task<EngineResults<T>> ListAsync<T>(HttpContext http, Func<NodeEngine, Task<T>> call)
+    {
+        var patience = EngineFilters.AreOfCompose(ListFilters.Unchecked(http)) ? NodeEngine.PingTimeout : ListPatience;
+        var results = await CallAllAsync(call, patience, http.RequestAborted);
+        if (!results.Missing.IsEmpty)
+            http.Response.Headers["X-Swarmnet-Unreachable-Nodes"] =
+                string.Join(',', results.Missing.Select(missing => Uri.EscapeDataString(missing.Engine.Name)));
+        return results;
+    }
+
+    /// <summary>
+    /// The engines that have an object. Before it reports that none has, it gives slow nodes more time, because
+    /// clients create what they do not find.
+    /// </summary>
+    public async Task<EngineResults<T>> SearchAsync<T>(Func<NodeEngine, Task<T?>> find, CancellationToken ct)
+        where T : class
+    {
+        var (found, missing) = await CallAllAsync(find, ListPatience, ct);
+        if (found.All(result => result.Value is null) && missing.Any(result => !result.Engine.IsUnresponsive))
+            (found, missing) = await (this with { Engines = [.. missing.Select(result => result.Engine)] })
+                .CallAllAsync(find, ListPatience * 2, ct);
+        return new(
+            [.. found.Where(result => result.Value is not null).Select(result => (result.Engine, result.Value!))],
+            missing);
+    }
+
+    private static bool IsNamed(NodeEngine engine, string name) =>
+        engine.Node is { } node && (node.Id.Value == name || node.Description.Hostname == name);
+}
+
+/// <param name="Missing">engines that did not respond, each with a message that names its node</param>
+internal sealed record EngineResults<T>(
+    ImmutableArray<(NodeEngine Engine, T Value)> Found, ImmutableArray<(NodeEngine Engine, string Error)> Missing)
+{
+    /// <param name="message">Docker's, which clients match</param>
+    public ApiException NotFound(string message) => ApiException.Missing(
+        Missing.IsEmpty ? message : $"{message} ({string.Join("; ", Missing.Select(missing => missing.Error))})");
+
+    /// <param name="kind">in the singular</param>
+    /// <exception cref="ApiException">several nodes have an object of this name</exception>
+    public void RequireUnique(string kind, string name)
+    {
+        if (Found.Length > 1)
+            throw ApiException.Conflict($"several nodes have a {kind} {name}: use one of "
+                + string.Join(", ", Found.Select(result => $"{result.Engine.Name}/{name}")));
+    }
+}

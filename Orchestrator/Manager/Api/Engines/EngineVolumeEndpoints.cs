@@ -1,0 +1,192 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>Docker's routes for volumes. On a cluster, <c>NODE/NAME</c> names the volume of one node.</summary>
+internal sealed partial class EngineVolumeEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/volumes", http => RouteAsync(http, ListAsync)).Requires(Verb.Read, "engine");
+        routes.MapGet("/volumes/{**id}", http => RouteAsync(http, InspectAsync, InspectOnHostAsync))
+            .Requires(Verb.Read, "engine");
+        routes.MapPost("/volumes/create", http => RouteAsync(http, CreateAsync)).Requires(Verb.Create, "engine-volume");
+        routes.MapDelete("/volumes/{**id}", http => RouteAsync(http, RemoveAsync, RemoveOnHostAsync))
+            .Requires(Verb.Delete, "engine-volume");
+    }
+
+    private Task RouteAsync(
+        HttpContext http, Func<HttpContext, EngineView, Task> merged,
+        Func<HttpContext, NodeEngine, Task>? onHost = null) =>
+        context.Engines.For(http) switch
+        {
+            { IsCluster: false, Engines: [var local] } => onHost?.Invoke(http, local) ?? local.ForwardAsync(http),
+            var view => merged(http, view),
+        };
+
+    private async Task InspectOnHostAsync(HttpContext http, NodeEngine engine)
+    {
+        var resolved = await new EngineGuard(context, engine).ResolveAsync([http.RouteText("id")], http.RequestAborted);
+        await engine.ForwardAsync(
+            http, resolved is [var volume] ? $"/volumes/{Uri.EscapeDataString(volume.EngineName)}" : null);
+    }
+
+    private async Task RemoveOnHostAsync(HttpContext http, NodeEngine engine)
+    {
+        var (guard, name) = (new EngineGuard(context, engine), http.RouteText("id"));
+        if (guard.IsInCluster
+            && await engine.FindAsync($"/volumes/{Uri.EscapeDataString(name)}", http.RequestAborted) is { } volume)
+            await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.RequestAborted);
+        await engine.ForwardAsync(http);
+    }
+
+    private static async Task ListAsync(HttpContext http, EngineView view)
+    {
+        var filters = ListFilters.Unchecked(http);
+        var target = EngineFilters.TargetOf(http, filters);
+        var (found, missing) = await view.Only(filters[EngineFilters.Node])
+            .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
+        // Compose compares these names with its containers' mounts, and recreates a container if they differ.
+        var isCompose = EngineFilters.AreOfCompose(filters);
+        var placed = found.SelectMany(list => list.Value.Field("Volumes").Items()
+            .Select(volume => WithNode(isCompose ? volume : Qualified(volume, list.Engine), list.Engine)));
+        var lastKnown = missing.SelectMany(node => (node.Engine.Node!.Description.Volumes?.Volumes ?? [])
+            .Select(volume => new UnplacedVolume { Name = $"{node.Engine.Name}/{volume.Name}", Driver = "Host Down" })
+            .Where(volume => filters["dangling"].Count == 0 && Fits(volume)));
+        var unplaced = (view.Manager?.Store.Current.UnplacedVolumes.Values ?? []).Where(volume => Fits(volume)
+            && filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", value => value is "true" or "1"));
+        await JsonTree.RespondAsync(http, new JsonObject
+        {
+            ["Volumes"] = placed.Concat(lastKnown.Concat(unplaced).Select(Write)).ToJson(),
+            ["Warnings"] = missing.IsEmpty ? null : missing.Select(node => node.Error).ToJson(),
+        });
+
+        bool Fits(UnplacedVolume volume) => filters.Labels("label", volume.Labels)
+            && filters.Any("name", part => volume.Name.Contains(part, StringComparison.Ordinal))
+            && filters.Any("driver", driver => driver == volume.Driver);
+    }
+
+    private static async Task InspectAsync(HttpContext http, EngineView view)
+    {
+        var text = http.RouteText("id");
+        var results = await SearchAsync(http, view, CurrentCopyOf(view, text) ?? text);
+        results.RequireUnique("volume", text);
+        await JsonTree.RespondAsync(http, results.Found is [var (engine, volume)] ? WithNode(volume, engine)
+            : Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
+    }
+
+    private static async Task CreateAsync(HttpContext http, EngineView view)
+    {
+        var (body, ct) = (await JsonTree.ReadAsync(http), http.RequestAborted);
+        var name = body.Text("Name");
+        if (!view.IsCluster || name.Length == 0 || name.Contains('/'))
+        {
+            var parts = name.Split('/', 2);
+            body.Set("Name", parts[^1]);
+            var engine = parts is [var node, _] ? view.Only([node]).Engines[0] : view.Local;
+            await engine.ForwardAsync(http, body: body);
+            return;
+        }
+        if (!VolumeName().IsMatch(name))
+            throw ApiException.Bad($"'{name}' is not a valid volume name: use 2 to 255 letters, digits, '_', '.' or "
+                + "'-', and start with a letter or digit");
+        var volume = new UnplacedVolume
+        {
+            Name = name,
+            Meta = ObjectMeta.New(view.Manager.Time.GetUtcNow()),
+            Driver = body.Text("Driver") is { Length: > 0 } driver ? driver : "local",
+            Options = body.Map("DriverOpts"),
+            Labels = body.Map("Labels"),
+        };
+        // Creating an existing volume returns it, as on one engine.
+        var existing = (await SearchAsync(http, view, CurrentCopyOf(view, name) ?? name)).Found;
+        if (existing.IsEmpty)
+            await view.Manager.UntilAcceptedAsync(
+                state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
+        await JsonTree.RespondAsync(
+            http,
+            existing is [var first, ..] ? WithNode(first.Value, first.Engine) : Write(Unplaced(view, name) ?? volume),
+            StatusCodes.Status201Created);
+    }
+
+    private async Task RemoveAsync(HttpContext http, EngineView view)
+    {
+        var text = http.RouteText("id");
+        var results = await SearchAsync(http, view, text);
+        results.RequireUnique("volume", text);
+        foreach (var (other, error) in results.Missing)
+            if (other.Node!.Description.Volumes?.Find(text) is not null)
+                throw ApiException.Conflict($"{other.Name} has a volume {text}, so name it as NODE/{text}; {error}");
+        if (results.Found is [var (engine, volume)])
+        {
+            await new EngineGuard(context, engine).RequireUnusedVolumeAsync(volume.Text("Name"), http.RequestAborted);
+            if (CurrentCopyOf(view, text) is { } current && current != $"{engine.Node!.Id}/{text}")
+                throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
+                    + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");
+            var name = Uri.EscapeDataString(volume.Text("Name"));
+            await engine.ForwardAsync(http, $"/volumes/{name}{http.Request.QueryString.ToUriComponent()}");
+            return;
+        }
+        if (view.IsCluster && Unplaced(view, text) is not null)
+            await view.Manager.UntilAcceptedAsync(
+                _ => Unplaced(view, text) is { } stored ? [Change.Delete(stored)] : [], http.RequestAborted);
+        else if (!http.Flag("force") || !results.Missing.IsEmpty)
+            throw results.NotFound($"No such volume: {text}");
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private static Task<EngineResults<JsonNode>> SearchAsync(HttpContext http, EngineView view, string text)
+    {
+        var parts = text.Split('/', 2);
+        if (parts is [var node, _])
+            view = view with { Engines = view.Find(node) is { } engine ? [engine] : [] };
+        return view.SearchAsync(
+            engine => engine.FindAsync($"/volumes/{Uri.EscapeDataString(parts[^1])}", http.RequestAborted),
+            http.RequestAborted);
+    }
+
+    /// <returns><c>NODE/NAME</c>; null unless the text is the name of a volume with one current copy</returns>
+    private static string? CurrentCopyOf(EngineView view, string text) =>
+        view.IsCluster && !text.Contains('/') && CurrentCopies.Of(view.Manager.Store.Current, text) is [var copy]
+            ? $"{copy.NodeId}/{copy.EngineName}"
+            : null;
+
+    private static UnplacedVolume? Unplaced(EngineView view, string name) =>
+        view.Manager?.Store.Current.UnplacedVolumes.GetValueOrDefault(name);
+
+    private static JsonNode Qualified(JsonNode volume, NodeEngine engine)
+    {
+        volume["Name"] = $"{engine.Name}/{volume.Text("Name")}";
+        return volume;
+    }
+
+    private static JsonNode WithNode(JsonNode volume, NodeEngine engine)
+    {
+        volume["Node"] = engine.Name;
+        return volume;
+    }
+
+    private static JsonObject Write(UnplacedVolume volume) => new()
+    {
+        ["CreatedAt"] = volume.Meta.CreatedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z",
+        ["Driver"] = volume.Driver,
+        ["Labels"] = volume.Labels.ToJson(),
+        ["Mountpoint"] = "",
+        ["Name"] = volume.Name,
+        ["Options"] = volume.Options.ToJson(),
+        ["Scope"] = "local",
+    };
+
+    [GeneratedRegex(@"^[a-zA-Z0-9][a-zA-Z0-9_.-]{1,254}\z")]
+    private static partial Regex VolumeName();
+}

@@ -1,0 +1,99 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>An image as one engine has it.</summary>
+internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
+{
+    public bool IsOnManager => Engine.Node?.Spec.Role == NodeRole.Manager;
+
+    /// <summary>When it was built or last tagged.</summary>
+    public long Ticks => Math.Max(TicksOf(Image.Text("Created")), TicksOf(Image.Field("Metadata").Text("LastTagTime")));
+
+    private static long TicksOf(string time) =>
+        DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out var parsed) ? parsed.UtcTicks : 0;
+}
+
+/// <summary>
+/// A tag can name different images on different nodes. For the cluster as one host, it names the managers' newest.
+/// Images are never copied from a worker, which could otherwise run its code on any node.
+/// </summary>
+internal static class ImageCopies
+{
+    /// <summary>Escapes an image's name for a path. Its slashes stay.</summary>
+    public static string PathOf(string name) =>
+        "/images/" + string.Join('/', name.Split('/').Select(Uri.EscapeDataString));
+
+    public static Task<JsonNode?> InspectAsync(
+        NodeEngine engine, string name, CancellationToken ct, int version = ApiVersions.Newest) =>
+        engine.FindAsync($"{PathOf(name)}/json", ct, version);
+
+    /// <returns>null when no engine has the image</returns>
+    public static EngineImage? Newest(IEnumerable<(NodeEngine Engine, JsonNode? Image)> copies) => copies
+        .Where(copy => copy.Image is not null).Select(copy => new EngineImage(copy.Engine, copy.Image!))
+        .MaxBy(copy => (copy.IsOnManager, copy.Ticks));
+
+    /// <summary>Gives the target the image, without needing a registry or its credentials where possible.</summary>
+    /// <param name="present">the target's image of that name</param>
+    public static async Task SupplyAsync(
+        string name, EngineImage source, NodeEngine target, JsonNode? present, CancellationToken ct)
+    {
+        if (present is not null
+            && (present.Text("Id") == source.Image.Text("Id") || new EngineImage(target, present).Ticks > source.Ticks))
+            return;
+        // An archive loses the digest, and holds only one platform.
+        if (!source.IsOnManager || name.Contains('@')
+            || source.Engine.Node!.Description.Platform != target.Node!.Description.Platform)
+        {
+            if (present is null)
+                await PullAsync(name, target, ct);
+            return;
+        }
+        // The export of a bare repository name would hold all of its tags.
+        var exported = source.Image.Text("Id").Contains(name, StringComparison.Ordinal) ? name : Tagged(name);
+        using var export = await source.Engine.RequestAsync(
+            HttpMethod.Get, $"{PathOf(exported)}/get", ApiVersions.Newest, ct);
+        using var archive = await source.Engine.SendAsync(export, ct);
+        await NodeEngine.RequireSuccessAsync(archive, ct);
+        using var load = await target.RequestAsync(HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
+        load.Content = new EngineProxy.StreamedBody(await archive.Content.ReadAsStreamAsync(ct));
+        if (await ErrorOfAsync(target, load, ct) is { } error)
+            throw ApiException.Unavailable(
+                $"cannot copy image {name} from {source.Engine.Name} to {target.Name}: {error}");
+    }
+
+    /// <summary>Sends a request whose response is a stream of progress messages, and waits for its end.</summary>
+    /// <returns>null when it succeeded</returns>
+    public static async Task<string?> ErrorOfAsync(NodeEngine engine, HttpRequestMessage request, CancellationToken ct)
+    {
+        try
+        {
+            using var response = await engine.SendAsync(request, ct);
+            await NodeEngine.RequireSuccessAsync(response, ct);
+            await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
+                await response.Content.ReadAsStreamAsync(ct), JsonTreeContext.Default.JsonNode, true, ct))
+                if (message.Field("errorDetail").Text("message") is { Length: > 0 } error)
+                    return error;
+            return null;
+        }
+        catch (Exception e) when (e is ApiException or IOException or HttpRequestException or JsonException)
+        {
+            return e.Message;
+        }
+    }
+
+    private static string Tagged(string name) =>
+        name.Contains('@') || name.LastIndexOf(':') > name.LastIndexOf('/') ? name : $"{name}:latest";
+
+    /// <exception cref="ApiException">a 404, after which the client pulls with its credentials</exception>
+    private static async Task PullAsync(string name, NodeEngine engine, CancellationToken ct)
+    {
+        using var pull = await engine.RequestAsync(
+            HttpMethod.Post, $"/images/create?fromImage={Uri.EscapeDataString(Tagged(name))}", ApiVersions.Newest, ct);
+        if (await ErrorOfAsync(engine, pull, ct) is { } error)
+            throw new ApiException(StatusCodes.Status404NotFound, $"No such image: {name} ({engine.Name}: {error})");
+    }
+}

@@ -1,0 +1,72 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>
+/// The engine's JSON as a tree, so that fields of any API version pass through unchanged. A missing field, or one of
+/// another type, reads as empty: the engine validates it.
+/// </summary>
+internal static class JsonTree
+{
+    public static Task<JsonObject> ReadAsync(HttpContext http) =>
+        RequestBody.ReadAsync(http, JsonTreeContext.Default.JsonObject);
+
+    public static async Task RespondAsync(HttpContext http, JsonNode value, int status = StatusCodes.Status200OK)
+    {
+        using var buffer = new PooledBuffer();
+        Respond.Write(buffer, value, JsonTreeContext.Default.JsonNode);
+        await Respond.BytesAsync(http, status, buffer.Written);
+    }
+
+    /// <summary>Ignores case when no field has the exact name, as the engine does.</summary>
+    public static JsonNode? Field(this JsonNode? node, string name) => node is not JsonObject fields ? null
+        : fields.TryGetPropertyValue(name, out var exact) ? exact
+        : fields.FirstOrDefault(field => field.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
+
+    /// <summary>Replaces the field under any spelling.</summary>
+    public static void Set(this JsonObject fields, string name, JsonNode? value) => fields[
+        fields.Select(field => field.Key).FirstOrDefault(key => key.Equals(name, StringComparison.OrdinalIgnoreCase))
+        ?? name] = value;
+
+    public static string Text(this JsonNode? node, string name) => node.Field(name).Text();
+
+    public static string Text(this JsonNode? node) =>
+        node is JsonValue value && value.TryGetValue<string>(out var text) ? text : "";
+
+    public static long Number(this JsonNode? node, string name) =>
+        node.Field(name) is JsonValue value && value.TryGetValue<long>(out var number) ? number : 0;
+
+    public static bool IsTrue(this JsonNode? node, string name) =>
+        node.Field(name)?.GetValueKind() == JsonValueKind.True;
+
+    /// <summary>A copy of the array's items, so the array may change meanwhile.</summary>
+    public static JsonNode[] Items(this JsonNode? node) => node is JsonArray items ? [.. items.OfType<JsonNode>()] : [];
+
+    public static KeyValuePair<string, JsonNode?>[] Members(this JsonNode? node) =>
+        node is JsonObject fields ? [.. fields] : [];
+
+    public static ImmutableArray<string> Texts(this JsonNode? node, string name) =>
+        [.. node.Field(name).Items().Select(item => item.Text())];
+
+    public static ImmutableSortedDictionary<string, string> Map(this JsonNode? node, string name) =>
+        StringMap.Empty.SetItems(
+            node.Field(name).Members().Select(member => KeyValuePair.Create(member.Key, member.Value.Text())));
+
+    /// <summary>Takes the items from their present parents.</summary>
+    public static JsonArray ToJson(this IEnumerable<JsonNode> items) =>
+        new([.. items.Select(item => item.Parent is null ? item : item.DeepClone())]);
+
+    public static JsonArray ToJson(this IEnumerable<string> texts) => new([.. texts.Select(text => (JsonNode)text)]);
+
+    public static JsonObject ToJson(this IReadOnlyDictionary<string, string> map) =>
+        new(map.Select(pair => KeyValuePair.Create(pair.Key, (JsonNode?)pair.Value)));
+}
+
+[JsonSourceGenerationOptions(AllowDuplicateProperties = false)]
+[JsonSerializable(typeof(JsonObject))]
+[JsonSerializable(typeof(JsonNode))]
+internal sealed partial class JsonTreeContext : JsonSerializerContext;

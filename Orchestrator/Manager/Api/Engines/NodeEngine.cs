@@ -1,0 +1,200 @@
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>An HTTP client for the Docker engine of one node. Every failure is an <see cref="ApiException"/>.</summary>
+/// <param name="connect">opens a connection to the engine's socket</param>
+internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> connect, TimeProvider time) : IDisposable
+{
+    /// <summary>Marks forwarded requests, so that an engine socket that leads back here is detected.</summary>
+    public const string Via = "1.1 swarmnet";
+
+    public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>For calls of our own. Forwarded calls last as long as their client waits.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly HttpMessageInvoker _pool = CreateClient(connect);
+    private volatile IReadOnlyList<EngineNetwork> _networks = [];
+
+    /// <summary>Minor API version; 0 after a failure, because the engine may come back as another version.</summary>
+    private volatile int _version;
+
+    /// <summary>As of the latest request to the cluster; null for this host's engine before that.</summary>
+    public Node? Node { get; set; }
+
+    public string Name => Node?.Description.Hostname ?? "this host";
+
+    /// <summary>It has failed a patient ping, and has not responded to one since.</summary>
+    public bool IsUnresponsive { get; private set; }
+
+    /// <summary>As of the last ping: 2 means BuildKit.</summary>
+    public string BuilderVersion { get; private set; } = "1";
+
+    /// <summary>As last listed.</summary>
+    public IReadOnlyList<EngineNetwork> KnownNetworks => _networks;
+
+    public static StringContent Body(JsonNode json) =>
+        new(json.ToJsonString(), Encoding.UTF8, new MediaTypeHeaderValue(Respond.JsonType));
+
+    /// <returns>the newest minor API version that both the engine and swarmnet support</returns>
+    public async Task<int> PingAsync(TimeSpan timeout, CancellationToken ct)
+    {
+        try
+        {
+            var version = _version = await WithinAsync(timeout, ReadVersionAsync, ct);
+            IsUnresponsive = false;
+            return version;
+        }
+        catch (ApiException)
+        {
+            IsUnresponsive |= timeout > EngineView.ListPatience;
+            throw;
+        }
+    }
+
+    public async ValueTask<int> VersionAsync(CancellationToken ct) =>
+        _version is > 0 and var known ? known : await PingAsync(PingTimeout, ct);
+
+    /// <param name="target">escaped path and query, without a version</param>
+    /// <param name="version">the client's; an older engine gets its own newest</param>
+    public async Task<HttpRequestMessage> RequestAsync(
+        HttpMethod method, string target, int version, CancellationToken ct) => new(
+        method, new Uri(
+            $"http://docker/v{ApiVersions.Text(Math.Min(version, await VersionAsync(ct)))}{target}",
+            new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
+
+    /// <summary>Returns after the response's head, whatever its status.</summary>
+    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken ct) =>
+        SendAsync(request, _pool, ct);
+
+    /// <summary>Sends the request on a connection of its own, which the caller may go on using, and disposes.</summary>
+    public async Task<(HttpResponseMessage Response, Stream Connection)> SendAloneAsync(
+        HttpRequestMessage request, CancellationToken ct)
+    {
+        Stream? connection = null;
+        using var client = CreateClient(async token => connection = await connect(token));
+        return (await SendAsync(request, client, ct), connection!);
+    }
+
+    /// <returns>the response's JSON; null when it has no body</returns>
+    /// <exception cref="ApiException">also the engine's own errors, with their status</exception>
+    public Task<JsonNode?> CallAsync(
+        HttpMethod method, string target, JsonNode? body, CancellationToken ct, int version = ApiVersions.Newest) =>
+        WithinAsync(CallTimeout, async limit =>
+        {
+            using var request = await RequestAsync(method, target, version, limit);
+            request.Content = body is null ? null : Body(body);
+            using var response = await SendAsync(request, limit);
+            await RequireSuccessAsync(response, limit);
+            var json = await response.Content.ReadAsByteArrayAsync(limit);
+            return json.AsSpan().Trim("\n"u8).IsEmpty ? null : JsonNode.Parse(json);
+        }, ct);
+
+    public async Task<JsonNode> GetAsync(string target, CancellationToken ct, int version = ApiVersions.Newest) =>
+        await CallAsync(HttpMethod.Get, target, null, ct, version) ?? new JsonArray();
+
+    /// <returns>null when the engine has no such object</returns>
+    public async Task<JsonNode?> FindAsync(string target, CancellationToken ct, int version = ApiVersions.Newest)
+    {
+        try
+        {
+            return await GetAsync(target, ct, version);
+        }
+        catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound)
+        {
+            return null;
+        }
+    }
+
+    public async Task<IReadOnlyList<EngineNetwork>> ListNetworksAsync(CancellationToken ct) =>
+        _networks = [.. (await GetAsync("/networks", ct)).Items().Select(EngineNetwork.Read)];
+
+    public static async Task RequireSuccessAsync(HttpResponseMessage response, CancellationToken ct)
+    {
+        if (response.IsSuccessStatusCode)
+            return;
+        var text = await response.Content.ReadAsStringAsync(ct);
+        var isJson = response.Content.Headers.ContentType?.MediaType == Respond.JsonType && text.Length > 0;
+        throw new ApiException(
+            Math.Max((int)response.StatusCode, StatusCodes.Status400BadRequest),
+            isJson ? JsonNode.Parse(text).Text("message") : text.Trim());
+    }
+
+    public ApiException Unreachable(string reason)
+    {
+        _version = 0;
+        return ApiException.Unavailable(
+            $"cannot reach the Docker engine of {Name}: {reason}", ErrorCodes.EngineUnreachable);
+    }
+
+    public void Dispose() => _pool.Dispose();
+
+    private static HttpMessageInvoker CreateClient(Func<CancellationToken, ValueTask<Stream>> connect) => new(
+        new SocketsHttpHandler
+        {
+            ConnectCallback = (_, ct) => connect(ct),
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ActivityHeadersPropagator = null,
+            // An idle connection to another node occupies one of its streams.
+            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(15),
+            // An abandoned stream has no end to wait for.
+            MaxResponseDrainSize = 0,
+        });
+
+    private async Task<int> ReadVersionAsync(CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, "http://docker/_ping");
+        using var response = await SendAsync(request, _pool, ct);
+        await response.Content.LoadIntoBufferAsync(ct);
+        await RequireSuccessAsync(response, ct);
+        var headers = response.Headers.NonValidated;
+        BuilderVersion = headers.TryGetValues("Builder-Version", out var builder) ? builder.ToString() : "1";
+        return headers.TryGetValues("Api-Version", out var text) && Version.TryParse(text.ToString(), out var version)
+            ? Math.Min(version.Minor, ApiVersions.Newest)
+            : throw Unreachable("the server on its socket is not a Docker engine");
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage request, HttpMessageInvoker client, CancellationToken ct)
+    {
+        request.Headers.TryAddWithoutValidation("Via", Via);
+        try
+        {
+            return await client.SendAsync(request, ct);
+        }
+        catch (Exception e) when (e is HttpRequestException or ObjectDisposedException)
+        {
+            ct.ThrowIfCancellationRequested();
+            throw Unreachable(e is HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded }
+                ? "it is not running, or closed the connection"
+                : e.GetBaseException().Message);
+        }
+    }
+
+    private async Task<T> WithinAsync<T>(TimeSpan timeout, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    {
+        using var deadline = new CancellationTokenSource(timeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
+        try
+        {
+            return await call(limit.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw Unreachable($"no response within {timeout.TotalSeconds:0} s");
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or JsonException)
+        {
+            throw Unreachable(e.GetBaseException().Message);
+        }
+    }
+}

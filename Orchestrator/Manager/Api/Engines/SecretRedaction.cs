@@ -1,0 +1,70 @@
+using System.Text.Json.Nodes;
+
+namespace Orchestrator.Manager.Api.Engines;
+
+/// <summary>Removes from an engine's responses the values that a container's <see cref="HiddenValues"/> name.</summary>
+internal static class SecretRedaction
+{
+    private const string Hidden = HiddenValues.Placeholder;
+
+    /// <summary>Whether an inspected container has secrets among its settings.</summary>
+    public static bool Applies(JsonNode? container) => LabelOf(container).Length > 0;
+
+    public static void OfInspected(JsonNode container)
+    {
+        if (!Applies(container))
+            return;
+        var (config, hidden) = (container.Field("Config"), HiddenValues.Parse(LabelOf(container)));
+        var names = hidden.Variables.ToHashSet(StringComparer.Ordinal);
+        Replace(config.Field("Env"), (text, _) =>
+            text.Split('=')[0] is var name && names.Contains(name) ? $"{name}={Hidden}" : null);
+        Replace(config.Field("Entrypoint"), (_, index) => hidden.Command.Contains(index) ? Hidden : null);
+        Replace(config.Field("Cmd"), (_, index) => hidden.Args.Contains(index) ? Hidden : null);
+        foreach (var check in container.Field("State").Field("Health").Field("Log").Items().OfType<JsonObject>())
+            if (check.Text("Output").Length > 0)
+                check.Set("Output", Hidden);
+        // Path and Args repeat the command line. The program never contains a secret.
+        ImmutableArray<string> words = [.. config.Texts("Entrypoint"), .. config.Texts("Cmd")];
+        if (HasArguments(hidden) && container is JsonObject fields)
+            fields.Set("Args", words.TakeLast(container.Texts("Args").Length).ToJson());
+    }
+
+    /// <summary>A container in a list, which has its command line as one string.</summary>
+    public static void OfListed(JsonNode container)
+    {
+        if (container.Field("Labels").Text(HiddenValues.Label) is { Length: > 0 } label
+            && HasArguments(HiddenValues.Parse(label)))
+            container.AsObject().Set("Command", $"{container.Text("Command").Split(' ')[0]} {Hidden}");
+    }
+
+    public static void OfExec(JsonNode exec, JsonNode? container)
+    {
+        if (container is null || HiddenValues.Parse(LabelOf(container)).InProbes)
+            Replace(exec.Field("ProcessConfig").Field("arguments"), (_, _) => Hidden);
+    }
+
+    /// <summary>The action of an exec's event ends with its command line. The attributes include the labels.</summary>
+    public static void OfEvent(JsonNode one)
+    {
+        if (one.Field("Actor").Field("Attributes").Text(HiddenValues.Label) is not { Length: > 0 } label
+            || !HiddenValues.Parse(label).InProbes)
+            return;
+        foreach (var name in (ReadOnlySpan<string>)["Action", "status"])
+            if (one.Text(name).Split(": ", 2) is [("exec_create" or "exec_start") and var action, _])
+                one.AsObject().Set(name, $"{action}: {Hidden}");
+    }
+
+    private static string LabelOf(JsonNode? container) =>
+        container.Field("Config").Field("Labels").Text(HiddenValues.Label);
+
+    private static bool HasArguments(HiddenValues hidden) => !hidden.Command.IsEmpty || !hidden.Args.IsEmpty;
+
+    /// <param name="replacement">returns null for an item that stays</param>
+    private static void Replace(JsonNode? array, Func<string, int, string?> replacement)
+    {
+        if (array is JsonArray items)
+            for (var index = 0; index < items.Count; index++)
+                if (replacement(items[index].Text(), index) is { } text)
+                    items[index] = text;
+    }
+}

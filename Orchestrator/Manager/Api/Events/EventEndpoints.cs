@@ -1,0 +1,93 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Events;
+
+namespace Orchestrator.Manager.Api.Events;
+
+/// <summary>What happens in the cluster, and what has happened within the last day.</summary>
+internal sealed class EventEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/events", StreamAsync).Requires(Verb.Read, "event");
+
+    private async Task StreamAsync(HttpContext http)
+    {
+        using var writer = new EventWriter(http);
+        if (!EngineEventFollower.AreWanted(http, context.Engines.For(http), ListFilters.Unchecked(http)))
+        {
+            await context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct));
+            return;
+        }
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
+        var engines = new EngineEventFollower(http, context, one => writer.WriteAsync(
+            buffer => Respond.Write(buffer, one, JsonTreeContext.Default.JsonNode), life.Token));
+        List<Task> sources = [];
+        try
+        {
+            await engines.StartAsync(life.Token);
+            sources.Add(context.Manager is null
+                ? writer.BeginAsync()
+                : context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct)));
+            sources.Add(engines.RunAsync(life.Token));
+            await foreach (var source in Task.WhenEach(sources))
+                await source;
+        }
+        catch (Exception e) when (e is not OperationCanceledException && sources.Count > 0)
+        {
+            await life.CancelAsync();
+            if (!sources[0].IsCompleted)
+                http.Abort(); // ends the cluster's events
+            throw;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await Task.WhenAll(sources).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await engines.EndedAsync();
+        }
+    }
+
+    private static async Task StreamAsync(
+        HttpContext http, ManagerContext manager, EventWriter writer, CancellationToken ct)
+    {
+        var filter = new EventFilter(ListFilters.Of(http, EventFilter.Keys), http.Flag("tasks"));
+        var (since, until) = (http.Moment("since"), http.Moment("until"));
+        using var end = EndAt(until, manager.Time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, end.Token);
+        var place = http.Place("after")
+            ?? (since is null ? EventPlace.Behind(manager.State.Index) : EventPlace.Beginning);
+        await writer.BeginAsync();
+        try
+        {
+            await foreach (var events in EventStream.FollowAsync(manager, place, stop.Token))
+                await writer.WriteAsync(buffer =>
+                {
+                    foreach (var one in events.Where(one => IsWithin(one, since, until) && filter.Fits(one)))
+                        Respond.Write(buffer, one, WireJson.Default.EventDto);
+                }, http.RequestAborted);
+        }
+        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        {
+            // The time that the client named has come: a normal end.
+        }
+    }
+
+    private static bool IsWithin(EventDto one, DateTimeOffset? since, DateTimeOffset? until) =>
+        (since is null || one.TimeNano >= Wire.Nanoseconds(since.Value - DateTimeOffset.UnixEpoch))
+        && (until is null || one.Type == EventMapper.Daemon
+            || one.TimeNano <= Wire.Nanoseconds(until.Value - DateTimeOffset.UnixEpoch));
+
+    /// <summary>Cancelled at that moment; never when there is none.</summary>
+    private static CancellationTokenSource EndAt(DateTimeOffset? until, TimeProvider time)
+    {
+        if (until is not { } end)
+            return new CancellationTokenSource();
+        var wait = end - time.GetUtcNow();
+        return new CancellationTokenSource(wait > TimeSpan.Zero ? LongWait.Capped(wait) : TimeSpan.Zero, time);
+    }
+}

@@ -1,0 +1,37 @@
+using System.Runtime.CompilerServices;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Events;
+
+namespace Orchestrator.Manager.Api.Events;
+
+/// <summary>The cluster's events as clients get them.</summary>
+internal static class EventStream
+{
+    /// <summary>
+    /// Those behind that place, and then each as it comes. Where some are not kept any more, an event says so, with the
+    /// time from which on there are all.
+    /// </summary>
+    public static async IAsyncEnumerable<IReadOnlyList<EventDto>> FollowAsync(
+        ManagerContext manager, EventPlace place, [EnumeratorCancellation] CancellationToken ct)
+    {
+        await foreach (var change in manager.Store.WatchAsync(0, ct))
+        {
+            var log = change.Snapshot.Events;
+            // Earlier events belong to a removed namespace of the same name. The default one's row has another key.
+            var since = change.Snapshot.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace)?.Meta.CreatedAt
+                ?? DateTimeOffset.MinValue;
+            List<EventDto> next =
+                [.. log.Behind(place).Where(one => IsVisible(one, manager.Namespace, since)).Select(EventMapper.Write)];
+            if (log.Forgotten.IsBehind(place))
+                next.Insert(0, EventMapper.Gap(log.ForgottenAt));
+            place = EventPlace.Behind(change.Snapshot.Index);
+            if (next.Count > 0)
+                yield return next;
+        }
+    }
+
+    private static bool IsVisible(ClusterEvent one, string space, DateTimeOffset since) =>
+        one.Type == StoredKinds.Nodes.Name
+        || (one.At >= since && one.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space);
+}

@@ -1,0 +1,38 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Events;
+
+/// <summary>Lets several sources write events to one response.</summary>
+internal sealed class EventWriter(HttpContext http) : IDisposable
+{
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Sends the head. Until then, writes wait and the request can still fail with a status.</summary>
+    public async Task BeginAsync()
+    {
+        await Respond.BeginAsync(http, Respond.JsonType);
+        _begun.SetResult();
+    }
+
+    public async Task WriteAsync(Action<PooledBuffer> write, CancellationToken ct)
+    {
+        await _begun.Task.WaitAsync(ct);
+        using var buffer = new PooledBuffer();
+        write(buffer);
+        if (buffer.Written.IsEmpty)
+            return;
+        await _turn.WaitAsync(ct);
+        try
+        {
+            await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    public void Dispose() => _turn.Dispose();
+}

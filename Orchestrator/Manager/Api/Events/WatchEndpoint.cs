@@ -1,0 +1,81 @@
+using System.Buffers;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Nodes;
+
+namespace Orchestrator.Manager.Api.Events;
+
+/// <summary>The nodes and the caller's namespace as server-sent events: how it is, and then each change.</summary>
+internal sealed class WatchEndpoint(ApiContext context)
+{
+    /// <summary>What happens within this time comes together.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>For a client to take one message: who reads nothing keeps all of it in memory.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>Pauses without news after which a sign of life is sent: 15 s.</summary>
+    private const int Silence = 75;
+
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet(
+        "/swarmnet/v1/watch", http => context.WhileManagerAsync(http, (manager, ct) => FollowAsync(http, manager, ct)))
+        .Requires(Verb.Read, "overview");
+
+    private async Task FollowAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    {
+        http.Response.Headers.CacheControl = "no-store";
+        await Respond.BeginAsync(http, "text/event-stream");
+        using var timer = new PeriodicTimer(Pause, manager.Time);
+        var (state, group) = (manager.State, manager.Group.Status);
+        await SendAsync(http, WatchMapper.Whole(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
+        var silent = 0;
+        while (await timer.WaitForNextTickAsync(ct))
+        {
+            var change = manager.Store.ChangeSince(state.Index);
+            var next = manager.Group.Status;
+            var isOther = !next.IsSameAs(group);
+            if (change is null && !isOther)
+            {
+                if (++silent % Silence == 0)
+                    await WriteAsync(http, ": \n\n"u8.ToArray(), manager.Time);
+                continue;
+            }
+            var now = change?.Snapshot.In(manager.Namespace) ?? state;
+            IReadOnlyCollection<ChangedKey> keys = change is null ? [] :
+            [
+                .. (change.Keys ?? StateDifference.Between(state.Unscoped, now.Unscoped))
+                    .Where(key => Has(state, key) || Has(now, key)),
+            ];
+            await SendAsync(http, WatchMapper.Between(
+                state, now, keys, Mapper(now, next), isOther, manager.Time.GetUtcNow()), manager.Time);
+            (state, group, silent) = (now, next, 0);
+        }
+    }
+
+    private static bool Has(StateSnapshot state, ChangedKey key) =>
+        StoredKinds.Of(key.Table).Find(state, key.Key) is not null;
+
+    private NodeMapper Mapper(StateSnapshot state, GroupStatus group) =>
+        new(context.TlsInfo.Write(state.Cluster), group);
+
+    private static async Task SendAsync(HttpContext http, WatchDto message, TimeProvider time)
+    {
+        using var buffer = new PooledBuffer();
+        buffer.Write("data: "u8);
+        Respond.Write(buffer, message, WireJson.Default.WatchDto);
+        buffer.Write("\n"u8);
+        await WriteAsync(http, buffer.Written, time);
+    }
+
+    private static async Task WriteAsync(HttpContext http, ReadOnlyMemory<byte> bytes, TimeProvider time)
+    {
+        using var limit = new CancellationTokenSource(Patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, limit.Token);
+        await http.Response.BodyWriter.WriteAsync(bytes, either.Token);
+    }
+}

@@ -1,0 +1,109 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Tasks;
+
+namespace Orchestrator.Manager.Api.Events;
+
+/// <summary>For those who watch: the first state whole, then what is otherwise in each later one. Pure.</summary>
+internal static class WatchMapper
+{
+    public static WatchDto Whole(StateSnapshot state, NodeMapper nodes, DateTimeOffset now) => new()
+    {
+        Index = state.Index,
+        Whole = true,
+        Nodes = [.. state.Nodes.Values.Select(nodes.Write)],
+        Services = [.. state.Services.Values.Select(service => Service(state, service, now))],
+        Tasks = [.. Rows(state, state.Tasks.Values)],
+        Reserved = [.. state.Nodes.Values.Select(node => Reserved(state, node.Id))],
+    };
+
+    /// <param name="keys">of all objects that may be otherwise</param>
+    /// <param name="allNodes">what is said of managers may have changed without their rows</param>
+    public static WatchDto Between(
+        StateSnapshot before, StateSnapshot state, IReadOnlyCollection<ChangedKey> keys, NodeMapper nodes,
+        bool allNodes, DateTimeOffset now)
+    {
+        ServiceTask[] tasks = [.. Found(keys, Table.Tasks, state.Tasks.GetValueOrDefault)];
+        Node[] changed = [.. Found(keys, Table.Nodes, state.Nodes.GetValueOrDefault)];
+        // Its status counts its tasks, and those on lost nodes do not count.
+        var services = keys.Where(key => key.Table is Table.Services or Table.Autoscalers)
+            .Select(key => new ServiceId(key.Key))
+            .Concat(tasks.Select(task => task.ServiceId))
+            .Concat(Found(keys, Table.Tasks, before.Tasks.GetValueOrDefault).Select(task => task.ServiceId))
+            .Concat(changed.SelectMany(node => state.TasksOn(node.Id).Values).Select(task => task.ServiceId))
+            .Distinct().Select(state.Service).OfType<Service>();
+        return new WatchDto
+        {
+            Index = state.Index,
+            Nodes = Wire.ListOrNull([.. allNodes ? state.Nodes.Values : changed], nodes.Write),
+            Services = Wire.ListOrNull([.. services], service => Service(state, service, now)),
+            Tasks = Wire.ListOrNull([.. Rows(state, tasks)], row => row),
+            Reserved = Wire.ListOrNull(
+                [.. state.Nodes.Values.Where(node => state.UsageOf(node.Id) != before.UsageOf(node.Id))],
+                node => Reserved(state, node.Id)),
+            Gone = Wire.ListOrNull([.. keys.Select(key => Gone(state, key)).OfType<string>()], key => key),
+            Lists = Wire.ListOrNull(
+                [.. keys.Select(key => ListOf(key.Table)).OfType<string>().Distinct()], kind => kind),
+        };
+    }
+
+    private static IEnumerable<T> Found<T>(
+        IReadOnlyCollection<ChangedKey> keys, Table table, Func<string, T?> find)
+        where T : class => keys.Where(key => key.Table == table).Select(key => find(key.Key)).OfType<T>();
+
+    private static string? Gone(StateSnapshot state, ChangedKey key) => key.Table switch
+    {
+        Table.Nodes when !state.Nodes.ContainsKey(key.Key) => $"nodes/{key.Key}",
+        Table.Services when !state.Services.ContainsKey(key.Key) => $"services/{key.Key}",
+        Table.Tasks when !state.Tasks.ContainsKey(key.Key) => $"tasks/{key.Key}",
+        _ => null,
+    };
+
+    /// <summary>What is too large or too seldom asked for to be told to all.</summary>
+    private static string? ListOf(Table table) => table switch
+    {
+        Table.Networks => "network",
+        Table.Secrets => "secret",
+        Table.Configs => "config",
+        _ => null,
+    };
+
+    private static ServiceDto Service(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        var dto = ServiceMapper.Write(state, service, insertDefaults: false, now);
+        dto.ServiceStatus = ServiceMapper.Status(state, service);
+        dto.TemplateRevision = service.TemplateRevision;
+        return dto;
+    }
+
+    private static IEnumerable<TaskRowDto> Rows(StateSnapshot state, IEnumerable<ServiceTask> tasks)
+    {
+        var mapper = new TaskMapper(state);
+        return tasks.Select(task => new TaskRowDto
+        {
+            Id = task.Id.Value,
+            ServiceId = task.ServiceId.Value,
+            Name = state.NameOf(task),
+            NodeId = (task.NodeId ?? task.OnlyNode)?.Value,
+            State = task.Status.CurrentState.Word(),
+            Desired = task.Desired.Word(),
+            Since = task.Status.Timestamp,
+            Message = Wire.OrNull(task.Status.Notice) ?? Wire.OrNull(task.Status.Message),
+            Error = Wire.OrNull(mapper.Problem(task)),
+            ExitCode = task.Status.Container?.ExitCode,
+            Revision = task.Revision,
+        });
+    }
+
+    private static ReservedDto Reserved(StateSnapshot state, NodeId node)
+    {
+        var usage = state.UsageOf(node);
+        return new ReservedDto
+        {
+            NodeId = node.Value, NanoCpus = usage.NanoCpus, MemoryBytes = usage.MemoryBytes, Tasks = usage.Tasks,
+        };
+    }
+}

@@ -1,0 +1,84 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Gateway;
+
+/// <summary>The list of routes, and the gateway's settings.</summary>
+internal sealed class RouteEndpoints(ApiContext context)
+{
+    private const string Settings = "/swarmnet/v1/gateway";
+    private const string SettingsKind = "gateway-settings";
+    private const int MaxRanges = 500;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/routes", ListAsync).Requires(Verb.Read, "route");
+        routes.MapGet(Settings, InspectAsync).Requires(Verb.Read, SettingsKind);
+        routes.MapPost($"{Settings}/update", UpdateAsync).Requires(Verb.Update, SettingsKind);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var (state, now) = (manager.State, manager.Time.GetUtcNow());
+        var services = http.Argument("service") is { Length: > 0 } name
+            ? [Lookups.Service(state, name)]
+            : state.Services.Values;
+        IReadOnlyList<RouteDto> list =
+        [
+            .. services.SelectMany(service => RouteMapper.Write(state, service, now))
+                .OrderBy(route => route.Host, StringComparer.Ordinal)
+                .ThenBy(route => route.Path, StringComparer.Ordinal),
+        ];
+        return Respond.JsonAsync(http, list, RouteJson.Wire.IReadOnlyListRouteDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var settings = Stored(context.RequireManager(http).State) ?? new GatewaySettings();
+        return Respond.JsonAsync(http, new GatewaySettingsDto
+        {
+            Version = new() { Index = settings.Meta.Version },
+            TrustedProxies = settings.TrustedProxies,
+            ProxyProtocolPeers = settings.ProxyProtocolPeers,
+        }, RouteJson.Wire.GatewaySettingsDto);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, RouteJson.Wire.GatewaySettingsDto);
+        var trusted = Ranges(nameof(request.TrustedProxies), request.TrustedProxies);
+        var peers = Ranges(nameof(request.ProxyProtocolPeers), request.ProxyProtocolPeers);
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var (old, now) = (Stored(state), manager.Time.GetUtcNow());
+            if ((old?.Meta.Version ?? 0) != request.Version.Index)
+                throw ApiException.OutOfSequence();
+            var next = (old ?? new GatewaySettings()) with
+            {
+                Meta = old?.Meta.Touched(now) ?? ObjectMeta.New(now),
+                TrustedProxies = trusted ?? old?.TrustedProxies ?? [],
+                ProxyProtocolPeers = peers ?? old?.ProxyProtocolPeers ?? [],
+            };
+            return [old is null ? Change.Create(next) : Change.Update(next)];
+        }, http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private static GatewaySettings? Stored(StateSnapshot state) =>
+        state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
+
+    private static ImmutableArray<string>? Ranges(string field, IReadOnlyList<string>? texts) =>
+        texts is null ? null
+        : texts.Count > MaxRanges ? throw ApiException.Bad($"{field}: at most {MaxRanges} entries are allowed")
+        : [.. texts.Select(text => GatewayOptions.ParseCidr(text ?? "") ?? throw ApiException.Bad(
+            $"{field}: '{text}' is not an IP address or a CIDR range such as 10.0.0.0/8")).Distinct()];
+}

@@ -1,0 +1,142 @@
+using System.Globalization;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Gateway;
+
+/// <param name="Status">a constant of <see cref="RouteDto"/></param>
+/// <param name="IsServed">the route still works</param>
+internal sealed record RouteProblem(string Status, string Cause, string Remedy, bool IsServed = false)
+{
+    /// <summary>Null if it follows from <see cref="IsServed"/>.</summary>
+    public string? Consequence { get; init; }
+}
+
+/// <summary>Whether the routes of a service can serve requests, as far as the state shows it. Pure.</summary>
+internal sealed class RouteHealth
+{
+    private readonly StateSnapshot _state;
+    private readonly Service _service;
+    private readonly DateTimeOffset _now;
+    private readonly ServiceTask[] _ready;
+
+    /// <summary>The inferred port of each ready task that has one.</summary>
+    private readonly int[] _ports;
+
+    public RouteHealth(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        (_state, _service, _now) = (state, service, now);
+        _ready =
+        [
+            .. state.TasksOf(service.Id).Values.Where(task => task is
+            {
+                Status.Serves: true, Desired: <= TaskState.Complete, Addresses.IsEmpty: false,
+            } && !NodeFitness.IsLost(state, task)),
+        ];
+        _ports = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
+    }
+
+    private string Name => _service.Spec.Name + Namespaces.Flag(_service.Namespace);
+
+    private string SetPort => $"set the port with swarmnet service update --domain-port PORT {Name}";
+
+    public int[] PortsOf(HttpRoute route) =>
+        route.RedirectTo.Length > 0 ? []
+        : route.Port > 0 ? [route.Port]
+        : _ports.Length > 0 ? [.. _ports.Distinct().Order()]
+        : TargetPorts.Declared(_service.Spec) is > 0 and var declared ? [declared]
+        : [];
+
+    public int ReadyTasksOf(HttpRoute route) =>
+        route.RedirectTo.Length > 0 ? 0 : route.Port > 0 ? _ready.Length : _ports.Length;
+
+    public RouteProblem? OfBackend(HttpRoute route)
+    {
+        if (route.RedirectTo.Length > 0 || _state.IsIdle(_service))
+            return null;
+        if (ReadyTasksOf(route) > 0)
+            return route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec)
+                ? OfExposedPort()
+                : OfDeclaredPort(route);
+        if (_ready.Length == 0 && HasTasksWithoutNetwork())
+            return new(RouteDto.NoReadyTask, "the tasks were started by an older version of swarmnet, and are not on "
+                + "the ingress network", $"replace them with swarmnet service update --force {Name}");
+        // A task of an update is not ready before its port is clear.
+        var listening = route.Port > 0 || !TargetPorts.NeedsDetection(_service.Spec) ? [] : ListeningPorts();
+        if (listening.Length > 1)
+            return new(RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPort);
+        if (_ready.Length > 0)
+            return new(RouteDto.PortUnknown, "the image determines no port, and no task was seen listening on an "
+                + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPort}");
+        return _state.ScaledSpecOf(_service).Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
+            ? new(RouteDto.NoReadyTask, "the service has 0 replicas", $"swarmnet service update --replicas 1 {Name}")
+            : new(RouteDto.NoReadyTask, "no task is running and ready", $"see swarmnet service ps {Name}");
+    }
+
+    public RouteProblem? OfCertificate(HttpRoute route)
+    {
+        if (route.Tls == CertificateSource.None)
+            return null;
+        var status = CertificateStatuses.Of(_state, route.Host, _now);
+        var isServed = status.ExpiresAt > _now;
+        var error = status.Error.Length > 0 ? $": {status.Error}" : "";
+        var remedy = route.Tls == CertificateSource.Secret
+            ? "store a valid certificate in the secret of --domain-certificate"
+            : $"remove the cause, then run swarmnet certificate renew {route.Host}{Namespaces.Flag(_service.Namespace)}"
+                + (status.NextAttempt > _now ? $", or wait for the attempt at {Text(status.NextAttempt)}" : "");
+        return status.State switch
+        {
+            CertificateState.Valid => null,
+            CertificateState.Staging => new(RouteDto.CertificateFailed, "the certificate is from the staging CA",
+                "after testing, run swarmnet certificate settings --acme-directory production", IsServed: true)
+            {
+                Consequence = "HTTPS clients do not trust it",
+            },
+            CertificateState.Pending or CertificateState.Unused => new(RouteDto.CertificatePending,
+                "the certificate has not been issued yet",
+                $"wait, or see swarmnet certificate ls{Namespaces.Flag(_service.Namespace)}", isServed),
+            CertificateState.Expired => new(
+                RouteDto.CertificateFailed, $"the certificate expired at {Text(status.ExpiresAt)}{error}", remedy),
+            CertificateState.Expiring or CertificateState.Failing => new(RouteDto.CertificateFailed, isServed
+                ? $"the certificate expires at {Text(status.ExpiresAt)} and has not been renewed{error}"
+                : $"the certificate could not be obtained{error}", remedy, isServed),
+        };
+    }
+
+    /// <summary>A version that did not know the label stored it without moving the tasks.</summary>
+    private bool HasTasksWithoutNetwork() => GatewayOptions.ChangesNetworks(_service.Spec)
+        && _state.TasksOf(_service.Id).Values.Any(task => task.Revision == _service.TemplateRevision
+            && task is { Desired: TaskState.Running, Status.State: TaskState.Running, Addresses.IsEmpty: true });
+
+    private int[] ListeningPorts() =>
+    [
+        .. _state.TasksOf(_service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+            .SelectMany(task => task.Status.Detected is { Exposed: 0 } detected ? detected.Listening : [])
+            .Distinct().Order(),
+    ];
+
+    private RouteProblem? OfDeclaredPort(HttpRoute route) => _ready.All(task =>
+        task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
+        && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(_state, task)))
+            ? new(
+                RouteDto.WrongPort,
+                $"the route leads to port {PortsOf(route)[0]}, but the tasks were seen listening only on "
+                    + string.Join(", ", _ready[0].Status.Detected!.Listening),
+                route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPort)
+            : null;
+
+    /// <summary>A program that is configured for another port than its image exposes.</summary>
+    private RouteProblem? OfExposedPort() => _ready.Select(task => task.Status.Detected).All(detected =>
+        detected is { Exposed: > 0, Listening.IsEmpty: false } && !detected.Listening.Contains(detected.Exposed))
+        && _ready[0].Status.Detected is { } first
+            ? new(RouteDto.WrongPort, $"the image exposes port {first.Exposed}, but the tasks listen on "
+                + string.Join(", ", first.Listening), SetPort)
+            : null;
+
+    private static string? Text(DateTimeOffset? time) => time?.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,47 @@
+using System.Buffers;
+
+namespace Orchestrator.Manager.Api.Http;
+
+/// <summary>Bytes in the making, in an array that goes back to the pool. One owner, one thread.</summary>
+internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
+{
+    private const int FirstSize = 4096;
+
+    private byte[] _array = ArrayPool<byte>.Shared.Rent(FirstSize);
+    private int _length;
+
+    public ReadOnlyMemory<byte> Written => _array.AsMemory(0, _length);
+
+    public void Clear() => _length = 0;
+
+    public void Advance(int count) => _length += count;
+
+    public Memory<byte> GetMemory(int sizeHint = 0)
+    {
+        Reserve(sizeHint);
+        return _array.AsMemory(_length);
+    }
+
+    public Span<byte> GetSpan(int sizeHint = 0)
+    {
+        Reserve(sizeHint);
+        return _array.AsSpan(_length);
+    }
+
+    public void Dispose()
+    {
+        ArrayPool<byte>.Shared.Return(_array);
+        _array = [];
+    }
+
+    private void Reserve(int sizeHint)
+    {
+        var wanted = Math.Max(sizeHint, 1);
+        if (_array.Length - _length >= wanted)
+            return;
+        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(_array.Length * 2, _length + wanted));
+        _array.AsSpan(0, _length).CopyTo(larger);
+        ArrayPool<byte>.Shared.Return(_array);
+        _array = larger;
+    }
+}

@@ -1,0 +1,59 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+
+namespace Orchestrator.Manager.Api.Http;
+
+/// <summary>Query arguments as the docker CLI writes them.</summary>
+internal static class QueryArguments
+{
+    /// <summary>Everything but nothing, 0, no, false and none is true, as the engine has it.</summary>
+    public static bool Flag(this HttpContext http, string name) =>
+        http.Request.Query[name].ToString().Trim().ToLowerInvariant() is not ("" or "0" or "no" or "false" or "none");
+
+    public static string Argument(this HttpContext http, string name) => http.Request.Query[name].ToString();
+
+    /// <summary>Unix seconds with up to nine digits behind the point; null when nothing is said.</summary>
+    public static DateTimeOffset? Moment(this HttpContext http, string name)
+    {
+        var text = http.Argument(name);
+        if (text.Length == 0)
+            return null;
+        return decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
+            && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+            ? DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond))
+            : throw ApiException.Bad($"invalid value for {name}: '{text}' is not a Unix timestamp in seconds");
+    }
+
+    /// <summary>Of an event; null when nothing is said.</summary>
+    public static EventPlace? Place(this HttpContext http, string name)
+    {
+        var text = http.Argument(name);
+        return text.Length == 0 ? null : EventPlace.TryParse(text)
+            ?? throw ApiException.Bad(
+                $"{name}: '{text}' is not a valid event cursor: expected a value such as 48123-0");
+    }
+
+    /// <param name="kind">what has the number, for the message</param>
+    /// <returns>null when nothing is said</returns>
+    public static ulong? Number(this HttpContext http, string name, string kind)
+    {
+        var text = http.Argument(name);
+        if (text.Length == 0)
+            return null;
+        return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw ApiException.Bad($"{name}: '{text}' is not a valid {kind} number");
+    }
+
+    public static string RouteText(this HttpContext http, string name) => (string?)http.Request.RouteValues[name] ?? "";
+
+    /// <param name="kind">what has the version, for the message</param>
+    public static ulong ObjectVersion(this HttpContext http, string kind)
+    {
+        var text = http.Argument("version");
+        return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version)
+            ? version
+            : throw ApiException.Bad(
+                $"invalid {kind} version '{text}': expected a number, the Version.Index of the {kind} as last read");
+    }
+}

@@ -1,0 +1,123 @@
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.Manager.Api.Audit;
+
+namespace Orchestrator.Manager.Api.Http;
+
+internal enum ApiSocketKind
+{
+    /// <summary>swarmnet's own socket, a loopback port, or the TLS listener.</summary>
+    Own,
+
+    /// <summary>The socket that tasks get instead of the engine's.</summary>
+    Task,
+
+    ReadOnlyTask,
+}
+
+/// <summary>
+/// A connection of the API below HTTP. Docker's clients need two things that Kestrel lacks: upgrading a request that
+/// has a body, and half-close, which Kestrel treats as an abort.
+/// </summary>
+internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind) : ConnectionContext
+{
+    private const int DontWait = 0x40;
+    private const int NoSignal = 0x4000;
+
+    /// <summary>The kernel raises no event when a half-closed peer closes completely.</summary>
+    private static readonly TimeSpan ClosePoll = TimeSpan.FromSeconds(1);
+
+    private volatile bool _isHijacked;
+
+    public ApiSocketKind Kind => kind;
+
+    /// <summary>The client as the audit log names it; null until a request was recorded.</summary>
+    public string? Peer { get; set; }
+
+    public override string ConnectionId { get => inner.ConnectionId; set => inner.ConnectionId = value; }
+
+    public override IFeatureCollection Features => inner.Features;
+
+    public override IDictionary<object, object?> Items { get => inner.Items; set => inner.Items = value; }
+
+    public override IDuplexPipe Transport { get => inner.Transport; set => inner.Transport = value; }
+
+    public override EndPoint? LocalEndPoint { get => inner.LocalEndPoint; set => inner.LocalEndPoint = value; }
+
+    public override EndPoint? RemoteEndPoint { get => inner.RemoteEndPoint; set => inner.RemoteEndPoint = value; }
+
+    public static ApiSocketKind KindOf(HttpContext http) =>
+        http.Features.Get<RawConnection>()?.Kind ?? ApiSocketKind.Own;
+
+    public static Func<ConnectionDelegate, ConnectionDelegate> Middleware(ApiSocketKind kind, TimeProvider time) =>
+        next => async inner =>
+        {
+            using var closed = new CancellationTokenSource();
+            using var ended = new CancellationTokenSource();
+            await using var connection = new RawConnection(inner, kind) { ConnectionClosed = closed.Token };
+            inner.Features.Set(connection);
+            var watching = connection.WatchAsync(closed, time, ended.Token);
+            try
+            {
+                await next(connection);
+            }
+            finally
+            {
+                await ended.CancelAsync();
+                await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        };
+
+    /// <summary>
+    /// Takes the connection from Kestrel, after the request's body was read. The caller writes the response's head
+    /// itself and ends with <see cref="HttpContext.Abort"/>, which then still delivers all that was written.
+    /// </summary>
+    public IDuplexPipe Hijack(HttpContext http)
+    {
+        http.Features.Get<AuditTarget>()?.Hijacked();
+        _isHijacked = true;
+        return Transport;
+    }
+
+    public override void Abort(ConnectionAbortedException abortReason)
+    {
+        // An abort would discard unsent output. Kestrel must also not read the remaining input as another request.
+        if (_isHijacked)
+            inner.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
+        else
+            inner.Abort(abortReason);
+    }
+
+    private async Task WatchAsync(CancellationTokenSource closed, TimeProvider time, CancellationToken ended)
+    {
+        using (var either = CancellationTokenSource.CreateLinkedTokenSource(inner.ConnectionClosed, ended))
+            await Task.Delay(Timeout.InfiniteTimeSpan, time, either.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (!ended.IsCancellationRequested && PeerStillReads())
+            await Task.Delay(ClosePoll, time, ended);
+        await closed.CancelAsync();
+    }
+
+    /// <summary>TCP cannot tell a half-close from a close before data is sent; a Unix socket can.</summary>
+    private bool PeerStillReads()
+    {
+        if (inner.Features.Get<IConnectionSocketFeature>()?.Socket is not { } socket)
+            return false;
+        try
+        {
+            // Not Socket.Send, which would block behind Kestrel's pending sends.
+            return (socket.AddressFamily == AddressFamily.Unix || _isHijacked)
+                && LibC.send(socket.SafeHandle, 0, 0, DontWait | NoSignal) == 0;
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+}

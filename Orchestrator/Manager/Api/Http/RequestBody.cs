@@ -1,0 +1,88 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Audit;
+
+namespace Orchestrator.Manager.Api.Http;
+
+/// <summary>Reads a JSON body of limited size, whatever content type it claims to have.</summary>
+internal static class RequestBody
+{
+    /// <summary>Bytes; the largest config of 1 MB is 1.4 MB as base64.</summary>
+    public const int Limit = 4 * 1024 * 1024;
+
+    /// <summary>Bytes; a longer body needs a permit from <see cref="RequestBodyLimiter"/>.</summary>
+    public const int Small = 64 * 1024;
+
+    public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type) where T : class
+    {
+        if (http.Request.ContentLength > Limit)
+            throw TooLarge();
+        using var place = http.Features.GetRequiredFeature<RequestBodyLimiter>()
+            .None(http.Features.Get<UserSession>()?.Principal.Name);
+        var reader = http.Request.BodyReader;
+        while (true)
+        {
+            var read = await reader.ReadAsync(http.RequestAborted);
+            // What is not given back, also before an exception, breaks the connection instead of the request.
+            var consumed = read.Buffer.End;
+            try
+            {
+                if (read.Buffer.Length > Limit)
+                    throw TooLarge();
+                if (read.IsCompleted)
+                {
+                    var body = Parse(read.Buffer, type);
+                    http.Features.Get<AuditTarget>()?.Requested = RequestedNames.OfBody(body);
+                    return body;
+                }
+                if (read.Buffer.Length > Small)
+                    await place.TakeAsync(http.RequestAborted);
+                consumed = read.Buffer.Start;
+            }
+            finally
+            {
+                reader.AdvanceTo(consumed, read.Buffer.End);
+            }
+        }
+    }
+
+    private static T Parse<T>(ReadOnlySequence<byte> body, JsonTypeInfo<T> type) where T : class
+    {
+        if (body.IsEmpty)
+            throw ApiException.Bad("invalid JSON: the request has no body");
+        // A file as editors of Windows save it, sent as it is.
+        var mark = new SequenceReader<byte>(body);
+        var json = new Utf8JsonReader(mark.IsNext([0xEF, 0xBB, 0xBF], advancePast: true) ? mark.UnreadSequence : body);
+        try
+        {
+            var value = JsonSerializer.Deserialize(ref json, type)
+                ?? throw ApiException.Bad("invalid JSON: the body must be an object, not null");
+            json.Read(); // throws when more than white space follows
+            return value;
+        }
+        catch (JsonException e)
+        {
+            throw ApiException.Bad(Explain(e));
+        }
+    }
+
+    /// <summary>Names the field and the place; the parser's own words name types that mean nothing to a user.</summary>
+    private static string Explain(JsonException e)
+    {
+        var where = e.Path is { Length: > 2 } path && path.StartsWith("$.", StringComparison.Ordinal) ? path[2..] : "";
+        var place = $"line {(e.LineNumber ?? 0) + 1}, byte {e.BytePositionInLine ?? 0}";
+        var malformed = e.GetType() != typeof(JsonException) || e.InnerException is JsonException;
+        if (malformed)
+            return where.Length > 0 ? $"invalid JSON in {where} ({place})" : $"invalid JSON ({place})";
+        return where.Length > 0
+            ? $"invalid JSON: {where} has a value of the wrong type or out of range, or is given twice ({place})"
+            : $"invalid JSON: expected an object ({place})";
+    }
+
+    private static ApiException TooLarge() => new(
+        StatusCodes.Status413PayloadTooLarge, $"the request body is larger than the limit of {Limit} bytes");
+}

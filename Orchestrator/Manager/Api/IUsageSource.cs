@@ -1,0 +1,10 @@
+using Orchestrator.Control.Usage;
+
+namespace Orchestrator.Manager.Api;
+
+/// <summary>The leader's view of current usage, on any manager.</summary>
+public interface IUsageSource
+{
+    /// <returns><see cref="UsageSnapshot.Empty"/> if the leader is older or does not respond in time</returns>
+    Task<UsageSnapshot> ReadAsync(CancellationToken ct);
+}

@@ -1,0 +1,57 @@
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Api.Images;
+
+/// <summary>Keeps one namespace's build out of another's services, although pushed tags are cluster-wide.</summary>
+internal static class BuiltImages
+{
+    /// <param name="space">the stored name of the namespace that has built the image</param>
+    /// <param name="built">with its digest</param>
+    /// <exception cref="ApiException">the push would move a tag that another namespace uses</exception>
+    public static void RequireOwnTag(StateSnapshot state, string space, ImageName built)
+    {
+        var tag = PushedReference.TagOf(built);
+        if (ImageCatalog.Resolve(state, built.WithoutDigest)?.Name.Digest == built.Digest
+            || !state.Unscoped.Services.Values.Any(other => other.Namespace != space && Uses(other.Spec, tag).Any()))
+            return;
+        throw ApiException.Conflict(
+            $"a service of another namespace uses the image {tag}, and would get this build with its next update. "
+            + "Give the image another name in the Compose file. To replace it for all namespaces, first run: "
+            + $"swarmnet image push {tag}");
+    }
+
+    /// <summary>
+    /// Resolves a pushed tag for the state's namespace. Clients before 0.4 generate the tag <c>SERVICE:latest</c> in
+    /// every namespace, so a service keeps its version if the latest is the build of a namesake in another namespace.
+    /// </summary>
+    /// <returns>null if the name was not pushed</returns>
+    public static RegistryImage? Find(StateSnapshot state, ImageName name)
+    {
+        var latest = ImageCatalog.Find(state, name);
+        if (latest is null || name.Digest.Length > 0 || state.Scope is null)
+            return latest;
+        var tag = PushedReference.TagOf(name);
+        var own = state.Services.Values.Where(service => IsGenerated(service.Spec))
+            .SelectMany(service => Uses(service.Spec, tag)).FirstOrDefault(used => PushedReference.IsPushed(used.Text));
+        if (own is null || HasDeployed(state) || !HasDeployed(state.Unscoped))
+            return latest;
+        return ImageCatalog.Find(state, own) ?? latest with { Digest = own.Digest };
+
+        bool IsGenerated(ServiceSpec spec) => spec.Labels.ContainsKey(StackLabels.Namespace)
+            && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
+
+        bool HasDeployed(StateSnapshot view) => view.Revisions.Values.Any(revision =>
+            IsGenerated(revision.Spec) && Uses(revision.Spec, tag).Any(used => used.Digest == latest.Digest));
+    }
+
+    private static IEnumerable<ImageName> Uses(ServiceSpec spec, string tag)
+    {
+        foreach (var image in spec.Template.AllImages())
+            if (ImageName.TryParse(image, out var name) && (name.Tag.Length > 0 || name.Digest.Length == 0)
+                && PushedReference.TagOf(name) == tag)
+                yield return name;
+    }
+}

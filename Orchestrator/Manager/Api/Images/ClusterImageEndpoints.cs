@@ -1,0 +1,236 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Api.Audit;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Leader.Images;
+
+namespace Orchestrator.Manager.Api.Images;
+
+/// <summary>Pushes images to the nodes and removes them. The manager relays image data and stores none.</summary>
+internal sealed class ClusterImageEndpoints(ApiContext context)
+{
+    private const string Root = "/swarmnet/v1/images";
+    private const int NodesAtOnce = 16;
+
+    /// <summary>The longest name that an engine accepts.</summary>
+    private const int MaxNameLength = 255;
+
+    /// <summary>For a node's changed description to reach this manager's state.</summary>
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(30);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Root, ListAsync).Requires(Verb.Read, "image");
+        routes.MapPost(Root + "/plan", PlanAsync).Requires(Verb.Plan, "image");
+        routes.MapPost(Root + "/push", PushAsync).Requires(Verb.Create, "image");
+        routes.MapPost(Root + "/untag", UntagAsync).Requires(Verb.Delete, "image");
+        routes.MapPost(Root + "/prune", PruneAsync).Requires(Verb.Prune, "image");
+    }
+
+    /// <summary>Pushed images belong to no namespace. A caller bound to one sees the tags that it uses.</summary>
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var seesAll = manager.Caller.Has(new Permission(Verb.Read, "image"), Namespaces.All);
+        var state = seesAll ? manager.State.Unscoped : manager.State;
+        var needed = ImageCatalog.Needed(state).Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+        IReadOnlyList<PushedImageDto> images =
+        [
+            .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
+               where seesAll || tag.Any(copy => needed.Contains(PushedReference.InEngine(copy.Image.Reference)))
+               let latest = ImageCatalog.Latest(state, tag)
+               from version in tag.GroupBy(copy => copy.Name.Digest)
+               let isLatest = version.Key == latest?.Name.Digest
+               orderby isLatest descending
+               select new PushedImageDto
+               {
+                   Name = tag.Key,
+                   Digest = version.Key,
+                   TaggedAt = isLatest ? DateTimeOffset.FromUnixTimeMilliseconds(latest!.Image.TaggedAt) : null,
+                   Size = version.Max(copy => copy.Image.Size),
+                   InUse = needed.Contains(PushedReference.InEngine(version.First().Image.Reference)),
+                   Nodes = [.. version.Select(copy => copy.Node.Description.Hostname).Order(StringComparer.Ordinal)],
+               },
+        ];
+        return Respond.JsonAsync(http, images, ClusterImageJson.Wire.IReadOnlyListPushedImageDto);
+    }
+
+    private async Task PlanAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
+        var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
+        var name = RequirePushed(request.Image);
+        if (request.Layers is not { Count: <= ImageConfig.MaxLayers } layers
+            || !layers.All(layer => layer is not null && ImageName.IsDigest(layer)))
+            throw ApiException.Bad($"Layers: expected at most {ImageConfig.MaxLayers} digests");
+        var state = manager.State;
+        if (request.IsBuild)
+            BuiltImages.RequireOwnTag(state, manager.Namespace, name);
+        var platform = new ImagePlatform(request.Platform?.Architecture ?? "", request.Platform?.Os ?? "", "");
+        var probe = new ImageStreamRequest
+        {
+            Operation = ImageOperation.Probe, Image = name.Text, Layers = [.. layers],
+        };
+        var latest = ImageCatalog.Resolve(state, name.WithoutDigest);
+        var plan = new ImagePushPlanDto
+        {
+            // The clocks of managers differ, but a later push must win.
+            TaggedAt = Math.Max(manager.Time.GetUtcNow().ToUnixTimeMilliseconds(), (latest?.Image.TaggedAt ?? 0) + 1),
+            Nodes = await OnEachAsync(
+                Select(state, request.Nodes ?? []), node => ImageCatalog.SkipReason(node, platform),
+                (node, ct) => NodesOf(manager).RequestAsync(node.Id, probe, ct), http.RequestAborted),
+        };
+        await Respond.JsonAsync(http, plan, ClusterImageJson.Wire.ImagePushPlanDto);
+    }
+
+    private async Task PushAsync(HttpContext http)
+    {
+        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
+        ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
+        LongBody.Allow(http);
+        var name = RequirePushed(http.Argument("image"));
+        var node = Lookups.Node(manager.State, http.Argument("node"));
+        var tag = PushedReference.TagOf(name);
+        manager.Audit?.Name = $"{tag} on {node.Description.Hostname}";
+        if (http.Number("tagged-at", "millisecond") is not { } time
+            || time == 0 || time > (ulong)manager.Time.GetUtcNow().AddYears(100).ToUnixTimeMilliseconds())
+            throw ApiException.Bad("tagged-at: expected the value TaggedAt of the plan");
+        var import = ImageCatalog.ImportRequest(manager.State, name, (long)time);
+        var reply = ImageCatalog.SkipReason(node) is { } reason
+            ? new ImageReply { Error = reason }
+            : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);
+        // A client that is still sending would see a broken connection instead of the error.
+        await http.Request.Body.CopyToAsync(Stream.Null, ct);
+        reply = await AfterReportAsync(
+            manager, node.Id, reply,
+            copies => copies.Any(copy => copy.Tag == tag && copy.Image.TaggedAt >= import.TaggedAt),
+            ct);
+        if (reply.Error.Length > 0)
+            AuditTarget.Fail(http);
+        await Respond.JsonAsync(http, Write(node, reply), ClusterImageJson.Wire.NodeImageResultDto);
+    }
+
+    private async Task UntagAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        if (!ImageName.TryParse(http.Argument("image"), out var name) || name.Digest.Length > 0)
+            throw ApiException.Bad($"'{http.Argument("image")}' is not a valid image name: expected NAME[:TAG]");
+        var tag = PushedReference.TagOf(name);
+        var nodes = ImageCatalog.Copies(manager.State).Where(IsTagged).Select(copy => copy.Node)
+            .DistinctBy(node => node.Id).ToList();
+        if (nodes.Count == 0)
+            throw ApiException.Missing($"no pushed image has the tag {tag}");
+        var request = new ImageStreamRequest { Operation = ImageOperation.Untag, Image = tag };
+        var results = await OnEachAsync(
+            nodes, ImageCatalog.SkipReason,
+            async (node, ct) => await AfterReportAsync(
+                manager, node.Id, await NodesOf(manager).RequestAsync(node.Id, request, ct),
+                copies => !copies.Any(IsTagged), ct),
+            http.RequestAborted);
+        if (results.Any(result => result.Skipped is not null))
+            AuditTarget.Fail(http); // the skipped node keeps the tag
+        await RespondAsync(http, results);
+
+        bool IsTagged(ImageCopy copy) => copy.Image.TaggedAt > 0 && copy.Tag == tag;
+    }
+
+    private async Task PruneAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = new ImageStreamRequest { Operation = ImageOperation.Prune, MinAge = MinAge(http) };
+        var awaiting = ImageCatalog.AwaitingDeployment(manager.State);
+        var results = await OnEachAsync(
+            Select(manager.State, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,
+            async (node, ct) =>
+            {
+                var needed = ImageCatalog.Needed(manager.State).AddRange(awaiting);
+                var reply = await NodesOf(manager).PruneAsync(node.Id, request, needed, ct);
+                return await AfterReportAsync(
+                    manager, node.Id, reply,
+                    copies => !copies.Any(copy => reply.Removed.Contains(copy.Image.Reference)), ct);
+            },
+            http.RequestAborted);
+        manager.Audit?.Name = string.Join(
+            ", ", results.SelectMany(result => result.Removed ?? []).Select(image => image.Split('@')[0]).Distinct());
+        await RespondAsync(http, results);
+    }
+
+    private static Task RespondAsync(HttpContext http, IReadOnlyList<NodeImageResultDto> results)
+    {
+        if (results.Any(result => result.Error is not null))
+            AuditTarget.Fail(http);
+        return Respond.JsonAsync(http, results, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto);
+    }
+
+    /// <summary>Waits until the state shows a node's change, so that the client's next request sees it.</summary>
+    private static async Task<ImageReply> AfterReportAsync(
+        ManagerContext manager, NodeId node, ImageReply reply, Func<List<ImageCopy>, bool> isReported,
+        CancellationToken ct)
+    {
+        if (reply.Error.Length > 0)
+            return reply;
+        using var timeout = new CancellationTokenSource(ReportTimeout, manager.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            await manager.Store.WatchAsync(0, either.Token).FirstAsync(
+                change => change.Snapshot.Node(node) is not { } current
+                    || isReported([.. ImageCatalog.CopiesOn(current)]),
+                either.Token);
+            return reply;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return reply with { Error = "the node made the change, but has not reported it to the leader yet" };
+        }
+    }
+
+    private static async Task<IReadOnlyList<NodeImageResultDto>> OnEachAsync(
+        List<Node> nodes, Func<Node, string?> skipReason, Func<Node, CancellationToken, Task<ImageReply>> call,
+        CancellationToken ct)
+    {
+        var results = new NodeImageResultDto[nodes.Count];
+        await Parallel.ForAsync(
+            0, nodes.Count, new ParallelOptions { MaxDegreeOfParallelism = NodesAtOnce, CancellationToken = ct },
+            async (i, token) => results[i] = skipReason(nodes[i]) is { } reason
+                ? Write(nodes[i], new ImageReply()) with { Skipped = reason }
+                : Write(nodes[i], await call(nodes[i], token)));
+        return [.. results.OrderBy(result => result.Hostname, StringComparer.Ordinal)];
+    }
+
+    private static NodeImageResultDto Write(Node node, ImageReply reply) => new()
+    {
+        NodeId = node.Id.Value,
+        Hostname = node.Description.Hostname,
+        Error = Wire.OrNull(reply.Error),
+        PresentLayers = reply.PresentLayers,
+        NeedsAllLayers = reply.NeedsAllLayers,
+        Removed = reply.Removed.IsEmpty ? null : [.. reply.Removed],
+    };
+
+    private static List<Node> Select(StateSnapshot state, IEnumerable<string> names) =>
+        names.Select(name => Lookups.Node(state, name ?? "")).DistinctBy(node => node.Id).ToList() is [_, ..] named
+            ? named
+            : [.. state.Nodes.Values.Where(node => !node.Status.HasLeft)];
+
+    private static TimeSpan MinAge(HttpContext http) => TimeSpan.FromSeconds(
+        (long)Math.Min(http.Number("older-than", "second") ?? 0, int.MaxValue));
+
+    private static ImageName RequirePushed(string? image) =>
+        PushedReference.TryParse(image, out var name) && name.Name.Length <= MaxNameLength
+            ? name
+            : throw ApiException.Bad(
+                $"'{image}' is not a valid reference of a pushed image: expected NAME:TAG@DIGEST, with a name of at "
+                + $"most {MaxNameLength} characters");
+
+    private static NodeImages NodesOf(ManagerContext manager) => new(manager.Streams, manager.Time);
+}

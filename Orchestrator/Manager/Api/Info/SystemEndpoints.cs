@@ -1,0 +1,82 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Info;
+
+/// <summary>What every node answers, cluster or not.</summary>
+internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
+{
+    private static readonly byte[] Ok = "OK"u8.ToArray();
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapMethods("/_ping", [HttpMethods.Get, HttpMethods.Head], PingAsync).Requires(Verb.Read, "api");
+        routes.MapGet("/info", InfoAsync).Requires(Verb.Read, "info");
+        routes.MapGet("/version", VersionAsync).Requires(Verb.Read, "info");
+        routes.MapGet("/swarmnet/v1/features", FeaturesAsync).Requires(Verb.Read, "api");
+    }
+
+    private static Task FeaturesAsync(HttpContext http) => Respond.JsonAsync(
+        http, new FeaturesDto { Pods = true, Format = Transaction.CurrentFormat }, FeatureJson.Wire.FeaturesDto);
+
+    private async Task PingAsync(HttpContext http)
+    {
+        var response = http.Response;
+        response.Headers.CacheControl = "no-cache, no-store, must-revalidate";
+        response.Headers.Pragma = "no-cache";
+        response.Headers["Builder-Version"] = "1";
+        response.Headers["Swarm"] = InfoMapper.PingState(context.Node.Status);
+        if (EngineOfTask(http) is { } engine)
+        {
+            response.Headers["Api-Version"] =
+                ApiVersions.Text(await engine.PingAsync(NodeEngine.PingTimeout, http.RequestAborted));
+            response.Headers["Builder-Version"] = engine.BuilderVersion;
+        }
+        response.ContentType = "text/plain; charset=utf-8";
+        var head = HttpMethods.IsHead(http.Request.Method);
+        response.ContentLength = head ? 0 : Ok.Length;
+        if (!head)
+            await response.BodyWriter.WriteAsync(Ok, http.RequestAborted);
+    }
+
+    private async Task InfoAsync(HttpContext http)
+    {
+        var own = InfoMapper.Write(context, time.GetUtcNow());
+        // The engine's counts include the containers and images of all namespaces.
+        var isClusterWide = Caller.Of(http).Has(new Permission(Verb.Read, "info"), Namespaces.All);
+        if (!isClusterWide)
+            own = own with { Containers = 0, ContainersRunning = 0, ContainersStopped = 0, Images = 0 };
+        if (!isClusterWide || EngineOfTask(http) is not { } engine)
+        {
+            await Respond.JsonAsync(http, own, WireJson.Default.InfoDto);
+            return;
+        }
+        var info = await engine.GetAsync("/info", http.RequestAborted, http.Version());
+        info["Swarm"] = JsonSerializer.SerializeToNode(own, WireJson.Default.InfoDto).Field("Swarm")?.DeepClone();
+        await JsonTree.RespondAsync(http, info);
+    }
+
+    private async Task VersionAsync(HttpContext http)
+    {
+        if (EngineOfTask(http) is not { } engine)
+        {
+            await Respond.JsonAsync(http, InfoMapper.Version(context.Node.Engine), WireJson.Default.EngineVersionDto);
+            return;
+        }
+        var version = await engine.GetAsync("/version", http.RequestAborted);
+        version["ApiVersion"] = ApiVersions.Text(await engine.VersionAsync(http.RequestAborted));
+        await JsonTree.RespondAsync(http, version);
+    }
+
+    /// <summary>A task's socket identifies itself as the engine, because tools choose features by its version.
+    /// </summary>
+    private NodeEngine? EngineOfTask(HttpContext http) =>
+        RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Clients.Local;
+}

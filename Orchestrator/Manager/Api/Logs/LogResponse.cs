@@ -1,0 +1,95 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Tasks;
+
+namespace Orchestrator.Manager.Api.Logs;
+
+/// <summary>
+/// Sends lines as they come: the header at once, then what there is before it waits for more. Lines that are there
+/// already leave together.
+/// </summary>
+/// <param name="search">null: all lines; there are none to search in the output of a terminal</param>
+internal sealed class LogResponse(HttpContext http, StateStore store, LogShape shape, LogSearch? search, bool follow)
+{
+    private const string FramedType = "application/vnd.docker.multiplexed-stream";
+    private const string RawType = "application/vnd.docker.raw-stream";
+    private const int MaxProblems = 10;
+    private const int BatchBytes = 64 * 1024;
+
+    private readonly List<string> _problems = [];
+
+    public async Task SendAsync(IAsyncEnumerable<LogLine> lines, CancellationToken ct)
+    {
+        await StartAsync();
+        using var buffer = new PooledBuffer();
+        // A terminal's output has no lines.
+        await using var source = (shape.Framed ? LongLines.JoinAsync(lines, ct) : lines).GetAsyncEnumerator(ct);
+        while (await NextAsync(source, buffer, ct))
+            if (search?.Fits(source.Current) != false)
+                Write(buffer, source.Current);
+        if (_problems.Count > 0 && shape.Framed)
+            LogFrame.WriteError(buffer, $"incomplete log: {string.Join("; ", _problems)}");
+        await FlushAsync(buffer, ct);
+    }
+
+    private async ValueTask<bool> NextAsync(IAsyncEnumerator<LogLine> source, PooledBuffer buffer, CancellationToken ct)
+    {
+        var next = source.MoveNextAsync().AsTask();
+        if (next.IsCompleted && buffer.Written.Length < BatchBytes)
+            return await next;
+        try
+        {
+            await FlushAsync(buffer, ct);
+        }
+        finally
+        {
+            // An enumerator that still moves must not be disposed.
+            if (ct.IsCancellationRequested)
+                await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        return await next;
+    }
+
+    private Task StartAsync()
+    {
+        var typed = (http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest) >= ApiVersions.TypedLogs;
+        return Respond.BeginAsync(http, shape.Framed && typed ? FramedType : RawType);
+    }
+
+    /// <summary>
+    /// An error frame ends the client, so problems wait for the end; who follows has no end and sees them as lines.
+    /// </summary>
+    private void Write(PooledBuffer buffer, LogLine line)
+    {
+        if (shape.NamesContainers && line.Container.Length == 0 && store.Current is var state
+            && state.Task(line.TaskId) is { } task)
+            line = line with { Container = ContainerChoice.MainName(state, task) };
+        if (line.Stream != LogStream.System)
+            LogFrame.Write(buffer, line, TaskOf(line), shape);
+        else if (follow)
+            LogFrame.Write(buffer, line with { Stream = LogStream.Stderr }, TaskOf(line), shape);
+        else if (_problems.Count < MaxProblems)
+            _problems.Add($"{NameOf(line)}: {System.Text.Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')}");
+    }
+
+    /// <summary><c>web.1 on host2</c>.</summary>
+    private string NameOf(LogLine line)
+    {
+        var state = store.Current;
+        return TaskOf(line) is not { } task ? $"task {line.TaskId}"
+            : task.NodeId is { } node && state.Node(node) is { } known
+                ? $"{state.NameOf(task)} on {known.Description.Hostname}"
+                : state.NameOf(task);
+    }
+
+    private ServiceTask? TaskOf(LogLine line) => store.Current.Task(line.TaskId);
+
+    private async Task FlushAsync(PooledBuffer buffer, CancellationToken ct)
+    {
+        if (buffer.Written.IsEmpty)
+            return;
+        await http.Response.BodyWriter.WriteAsync(buffer.Written, ct);
+        buffer.Clear();
+    }
+}

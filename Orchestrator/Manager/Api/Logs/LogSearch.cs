@@ -1,0 +1,36 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Logs;
+
+/// <summary>Which lines a client wants of those that its other arguments choose.</summary>
+internal sealed class LogSearch
+{
+    private readonly byte[] _text;
+    private readonly Regex? _pattern;
+    private readonly DateTimeOffset? _until;
+
+    private LogSearch(byte[] text, Regex? pattern, DateTimeOffset? until) =>
+        (_text, _pattern, _until) = (text, pattern, until);
+
+    /// <returns>null when it wants all</returns>
+    /// <exception cref="ApiException">arguments that have no meaning</exception>
+    public static LogSearch? Of(HttpContext http)
+    {
+        var (text, pattern, until) = (http.Argument("grep"), http.Argument("regex"), http.Moment("until"));
+        return text.Length == 0 && pattern.Length == 0 && until is null
+            ? null
+            : new LogSearch(Encoding.UTF8.GetBytes(text), pattern.Length == 0 ? null : Compile(pattern), until);
+    }
+
+    /// <summary>Why a log is incomplete is told in any case.</summary>
+    public bool Fits(LogLine line) => line.Stream == LogStream.System
+        || ((_until is null || line.Timestamp <= _until)
+            && line.Text.Span.IndexOf(_text) >= 0
+            && _pattern?.IsMatch(Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')) != false);
+
+    private static Regex Compile(string pattern) =>
+        ClientPattern.TryParse(pattern, out var problem) ?? throw ApiException.Bad($"regex: {problem}");
+}

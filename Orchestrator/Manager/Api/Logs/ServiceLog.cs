@@ -1,0 +1,134 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Tasks;
+
+namespace Orchestrator.Manager.Api.Logs;
+
+/// <summary>
+/// The lines of services. While they are followed, tasks that start later are read too, from their first line on;
+/// it ends when the services are removed and their tasks have said everything.
+/// </summary>
+internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceId> services, LogOptions options)
+{
+    private const int Buffered = 256;
+
+    private readonly Channel<LogLine> _lines = Channel.CreateBounded<LogLine>(
+        new BoundedChannelOptions(Buffered) { SingleReader = true });
+
+    private readonly HashSet<string> _known = new(StringComparer.Ordinal);
+
+    /// <summary>Slot, or beginning of a task's id, or node of the only tasks that are wanted; empty for all.</summary>
+    public string Only { get; init; } = "";
+
+    /// <summary>False when <see cref="Only"/> fits none: what is asked for may be mistyped.</summary>
+    public bool HasTasks => Only.Length == 0 || TasksIn(manager.State).Any(IsWanted);
+
+    public async IAsyncEnumerable<LogLine> ReadAsync([EnumeratorCancellation] CancellationToken ct)
+    {
+        if (!options.Follow)
+        {
+            await foreach (var line in manager.ReadLogsAsync(All(manager.State), options, ct))
+                yield return line;
+            yield break;
+        }
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var readers = FollowAsync(stop);
+        try
+        {
+            await foreach (var line in _lines.Reader.ReadAllAsync(ct))
+                yield return line;
+            await readers;
+            ct.ThrowIfCancellationRequested(); // its readers may hear of that first, and end as if all were said
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await readers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private IReadOnlyList<ServiceTask> All(StateSnapshot state) => New(state, TasksIn(state));
+
+    private IEnumerable<ServiceTask> TasksIn(StateSnapshot state) =>
+        services.SelectMany(service => state.TasksOf(service).Values);
+
+    /// <summary>Owns all readers; completes the channel when the last of them has ended.</summary>
+    private async Task FollowAsync(CancellationTokenSource stop)
+    {
+        var readers = new List<Task>();
+        try
+        {
+            await StartReadersAsync(readers, stop);
+        }
+        catch (OperationCanceledException)
+        {
+            // The client is gone, or a reader failed: that one says why, below.
+        }
+        finally
+        {
+            await Task.WhenAll(readers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _lines.Writer.Complete();
+        }
+        await Task.WhenAll(readers);
+    }
+
+    private async Task StartReadersAsync(List<Task> readers, CancellationTokenSource stop)
+    {
+        var first = manager.State;
+        readers.Add(PumpAsync(All(first), options, stop));
+        var fromStart = options with { Tail = -1, Since = null };
+        await foreach (var change in manager.Store.WatchAsync(first.Index, stop.Token))
+        {
+            if (New(change.Snapshot, Changed(change)) is { Count: > 0 } tasks)
+                readers.Add(PumpAsync(tasks, fromStart, stop));
+            readers.RemoveAll(reader => reader.IsCompletedSuccessfully);
+            if (services.All(service => change.Snapshot.Service(service) is null))
+                return;
+        }
+    }
+
+    /// <summary>One reader that fails ends them all: a log with a silent hole is worse than none.</summary>
+    private async Task PumpAsync(IReadOnlyList<ServiceTask> tasks, LogOptions part, CancellationTokenSource stop)
+    {
+        var completed = false;
+        try
+        {
+            if (tasks.Count > 0)
+                await foreach (var line in manager.ReadLogsAsync(tasks, part, stop.Token))
+                    await _lines.Writer.WriteAsync(line, stop.Token);
+            completed = true;
+        }
+        finally
+        {
+            if (!completed)
+                await stop.CancelAsync();
+        }
+    }
+
+    private IEnumerable<ServiceTask> Changed(StateChange change) => change.Keys is { } keys
+        ? keys.Where(key => key.Table == Table.Tasks)
+            .Select(key => change.Snapshot.Task(TaskId.From(key.Key)))
+            .OfType<ServiceTask>()
+            .Where(task => services.Contains(task.ServiceId))
+        : TasksIn(change.Snapshot);
+
+    /// <summary>Tasks whose log is not read yet, of those that have, or had, something that can write lines.</summary>
+    private IReadOnlyList<ServiceTask> New(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
+    [
+        .. tasks.Where(task => HasLog(task) && IsWanted(task) && ContainerChoice.Has(state, task, options.Container)
+            && _known.Add(task.Key)),
+    ];
+
+    private bool IsWanted(ServiceTask task) => Only.Length == 0
+        || Only == task.Slot.ToString(CultureInfo.InvariantCulture)
+        || (!Only.All(char.IsAsciiDigit) && task.Key.StartsWith(Only, StringComparison.Ordinal)) // 7 is a slot
+        || (task.NodeId is { } node && (node.Value == Only
+            || manager.State.Node(node)?.Description.Hostname == Only));
+
+    /// <summary>An init container has a log even if the main container never starts.</summary>
+    private bool HasLog(ServiceTask task) => task.NodeId is not null
+        && (task.Status.State is >= TaskState.Starting and not TaskState.Rejected || task.Status.Containers.Any(
+            one => one.ContainerId.Length > 0 && (options.AllContainers || one.Name == options.Container)));
+}

@@ -1,0 +1,70 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage.History;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Plugins;
+using Orchestrator.Manager.Api.Audit;
+using Orchestrator.Manager.Api.Gateway;
+using Orchestrator.Manager.Api.Logs;
+using Orchestrator.Manager.Api.Usage;
+using Orchestrator.Manager.Leader;
+
+namespace Orchestrator.Manager.Api;
+
+/// <summary>The parts that only an active manager has, and the caller on whose behalf they are used.</summary>
+public sealed record ManagerContext(
+    StateStore Store, IProposer Proposer, IManagerGroup Group, ITaskLogs Logs, TimeProvider Time, IdSource Ids)
+{
+    public required ITaskStats Stats { get; init; }
+
+    public required INodeStreams Streams { get; init; }
+
+    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
+
+    /// <summary>Null where no usage is collected.</summary>
+    public IUsageSource? Usage { get; init; }
+
+    /// <summary>This manager's copy; null where none is kept.</summary>
+    public IUsageTimelines? History { get; init; }
+
+    /// <summary>Resolves the hosts of domains for diagnosis.</summary>
+    public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;
+
+    /// <summary>The state as the caller's namespace sees it; the whole state for cluster-level work.</summary>
+    public StateSnapshot State => IsScoped ? Store.Current.In(Namespace) : Store.Current;
+
+    /// <summary>The stored name of the request's namespace.</summary>
+    internal string Namespace => Namespaces.ToStored(Caller.Namespace);
+
+    /// <summary>False for the daemon's own loops, and for routes that only a cluster-wide role can grant.</summary>
+    internal bool IsScoped { get; private init; }
+
+    /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
+    internal Caller Caller { get; init; } = Caller.Local;
+
+    /// <summary>Receives the name of the changed object; null outside of audited requests.</summary>
+    internal AuditTarget? Audit { get; init; }
+
+    /// <inheritdoc cref="ApiContext.TlsPort"/>
+    internal int? TlsPort { get; init; }
+
+    /// <summary>By namespace: serializes writes under a quota, which would otherwise refuse each other.</summary>
+    internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>This manager on behalf of a request's caller.</summary>
+    internal ManagerContext For(HttpContext http) => this with
+    {
+        Caller = Caller.Of(http),
+        IsScoped = http.RequiredPermission() is not { } permission || PermissionCatalog.IsNamespaced(permission)
+            || PermissionCatalog.Find(permission.ToString()) is null,
+    };
+
+    /// <exception cref="ApiException">the caller lacks the permission in the request's namespace</exception>
+    /// <param name="reason">names what needs the permission</param>
+    internal void Require(Permission permission, string reason)
+    {
+        if (!Caller.Has(permission))
+            throw ApiException.Forbidden($"{Caller.Lacks(permission)}: {reason}");
+    }
+}

@@ -1,0 +1,39 @@
+using System.Diagnostics.Metrics;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using static Orchestrator.Core.Primitives.Instruments;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>Metrics of autoscaled services, from the stored state. A worker has none.</summary>
+internal static class AutoscaleGauges
+{
+    public static void AddTo(Meter meter, ApiContext context)
+    {
+        Add("swarmnet_autoscale_min_replicas", "Minimum replicas of an autoscaled service", (policy, _) => policy.Min);
+        Add("swarmnet_autoscale_max_replicas", "Maximum replicas of an autoscaled service", (policy, _) => policy.Max);
+        Add("swarmnet_autoscale_limited", "1 if the maximum or the quota keeps the service from scaling up",
+            (_, last) => last?.Limit is ScalingLimit.Maximum or ScalingLimit.Quota ? 1 : 0);
+        Add("swarmnet_autoscale_missing_metrics", "Autoscaling metrics whose data is missing or incomplete",
+            (_, last) => last?.Metrics.Count(metric => metric.Problem.Length > 0) ?? 0);
+
+        void Add(string name, string help, Func<AutoscalePolicy, ScalingDecision?, long> read) =>
+            meter.CreateObservableGauge(
+                name,
+                () =>
+                {
+                    var state = context.Manager?.Store.Current ?? StateSnapshot.Empty;
+                    return
+                        from service in state.Services.Values
+                        let policy = state.PolicyOf(service)
+                        where policy is not null
+                        select new Measurement<long>(
+                            read(policy, state.AutoscalerOf(service.Id)?.Decisions.LastOrDefault()), LabelsOf(service));
+                },
+                null, help);
+    }
+
+    private static KeyValuePair<string, object?>[] LabelsOf(Service service) => service.Namespace.Length == 0
+        ? [Label("service", service.Spec.Name)]
+        : [Label("namespace", service.Namespace), Label("service", service.Spec.Name)];
+}

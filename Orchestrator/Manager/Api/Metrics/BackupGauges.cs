@@ -1,0 +1,37 @@
+using System.Diagnostics.Metrics;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using static Orchestrator.Core.Primitives.Instruments;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>Metrics of the volumes that have a backup policy, and of the cluster state. A worker has none.</summary>
+internal static class BackupGauges
+{
+    public static void AddTo(Meter meter, ApiContext context)
+    {
+        Add("swarmnet_backup_last_success_timestamp_seconds",
+            "Unix time of the last successful backup; 0 if there is none",
+            status => status.LastBackup?.ToUnixTimeSeconds() ?? 0);
+        Add("swarmnet_backup_failures", "Consecutive failed backups, up to 10", status => status.Failures);
+        Add("swarmnet_backup_overdue", "1 if a scheduled backup is more than an hour late",
+            status => status.Overdue ? 1 : 0);
+
+        void Add(string name, string help, Func<BackupStatus, long> read) => meter.CreateObservableGauge(
+            name,
+            () =>
+            {
+                var catalog = new BackupCatalog(context.Manager?.Store.Current ?? StateSnapshot.Empty);
+                return
+                    from policy in catalog.Policies
+                    from status in catalog.StatusOf(policy, context.Time.GetUtcNow())
+                    select new Measurement<long>(read(status), LabelsOf(policy, status.Volume));
+            },
+            null, help);
+    }
+
+    private static KeyValuePair<string, object?>[] LabelsOf(BackupPolicy policy, string volume) =>
+        policy.IsCluster ? [Label("kind", "cluster")]
+        : policy.Namespace.Length == 0 ? [Label("kind", "volume"), Label("volume", volume)]
+        : [Label("kind", "volume"), Label("namespace", policy.Namespace), Label("volume", volume)];
+}

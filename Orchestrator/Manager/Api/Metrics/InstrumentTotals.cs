@@ -1,0 +1,80 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>What one instrument has counted since the start. Any thread may add.</summary>
+internal sealed class InstrumentTotals(Instrument instrument)
+{
+    private readonly IReadOnlyList<double> _bounds =
+        (instrument as Histogram<double>)?.Advice?.HistogramBucketBoundaries ?? [];
+
+    private readonly ConcurrentDictionary<string, Series> _labelled = new(StringComparer.Ordinal);
+    private Series? _plain;
+
+    public string Name => instrument.Name;
+
+    /// <param name="labels">none for a counter, one at most for a histogram</param>
+    public void Add(double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
+    {
+        var series = labels.IsEmpty ? _plain ?? First() : Of(labels[0]);
+        series.Add(value, BucketOf(value));
+    }
+
+    /// <summary>A counter is there before it has counted anything: else nobody would see its first step.</summary>
+    public void Write(MetricText text)
+    {
+        if (instrument is not Histogram<double> histogram)
+        {
+            text.Add(instrument, _plain?.Sum ?? 0, []);
+            return;
+        }
+        if (_plain is { } plain)
+            text.Add(histogram, _bounds, plain.Counts, plain.Sum, plain.Labels);
+        foreach (var (_, series) in _labelled.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+            text.Add(histogram, _bounds, series.Counts, series.Sum, series.Labels);
+    }
+
+    private Series First() =>
+        Interlocked.CompareExchange(ref _plain, new Series([], _bounds.Count + 1), null) ?? _plain;
+
+    private Series Of(KeyValuePair<string, object?> label)
+    {
+        var value = label.Value as string ?? "";
+        return _labelled.TryGetValue(value, out var known)
+            ? known
+            : _labelled.GetOrAdd(value, new Series([label], _bounds.Count + 1));
+    }
+
+    private int BucketOf(double value)
+    {
+        var at = 0;
+        while (at < _bounds.Count && value > _bounds[at])
+            at++;
+        return at;
+    }
+
+    private sealed class Series(KeyValuePair<string, object?>[] labels, int buckets)
+    {
+        private readonly long[] _counts = new long[buckets];
+        private double _sum;
+
+        public KeyValuePair<string, object?>[] Labels => labels;
+
+        public long[] Counts => [.. _counts];
+
+        public double Sum => Volatile.Read(ref _sum);
+
+        public void Add(double value, int bucket)
+        {
+            Interlocked.Increment(ref _counts[bucket]);
+            for (var before = Sum; ;)
+            {
+                var found = Interlocked.CompareExchange(ref _sum, before + value, before);
+                if (found.Equals(before))
+                    return;
+                before = found;
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using System.Buffers;
+using System.Diagnostics.Metrics;
+using System.Globalization;
+using System.Text;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>Writes values of instruments in the text format of Prometheus, version 0.0.4.</summary>
+internal sealed class MetricText(PooledBuffer buffer)
+{
+    public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
+
+    /// <summary>More than any number has.</summary>
+    private const int LongestNumber = 32;
+
+    private static readonly SearchValues<char> Special = SearchValues.Create("\\\"\n");
+
+    private string _current = "";
+
+    /// <summary>One value; those of an instrument must come one after the other.</summary>
+    /// <param name="labels">their values may be any text</param>
+    public void Add(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
+    {
+        Begin(instrument);
+        Sample(instrument.Name, "", labels, "", value);
+    }
+
+    /// <param name="bounds">of the buckets, ascending; the last bucket has none</param>
+    /// <param name="counts">one more than bounds: how many values each bucket alone has</param>
+    public void Add(
+        Histogram<double> instrument, IReadOnlyList<double> bounds, long[] counts, double sum,
+        ReadOnlySpan<KeyValuePair<string, object?>> labels)
+    {
+        Begin(instrument);
+        AddBuckets(bounds, counts, sum, labels);
+    }
+
+    /// <summary>For a histogram that has no instrument. Repeating it has no effect.</summary>
+    public void BeginHistogram(string name, string help) => Begin(name, help, "histogram");
+
+    /// <summary>One series of the histogram that was begun last.</summary>
+    public void AddBuckets(
+        IReadOnlyList<double> bounds, long[] counts, double sum, ReadOnlySpan<KeyValuePair<string, object?>> labels)
+    {
+        var total = 0L;
+        for (var at = 0; at < counts.Length; at++)
+        {
+            total += counts[at];
+            var bound = at < bounds.Count ? bounds[at].ToString(CultureInfo.InvariantCulture) : "+Inf";
+            Sample(_current, "_bucket", labels, bound, total);
+        }
+        Sample(_current, "_sum", labels, "", sum);
+        Sample(_current, "_count", labels, "", total);
+    }
+
+    private void Begin(Instrument instrument) =>
+        Begin(instrument.Name, instrument.Description ?? "", TypeOf(instrument));
+
+    private void Begin(string name, string help, string type)
+    {
+        if (_current == name)
+            return;
+        _current = name;
+        Text($"# HELP {name} ");
+        Text(help.Replace("\\", @"\\").Replace("\n", @"\n"));
+        Text($"\n# TYPE {name} {type}\n");
+    }
+
+    private static string TypeOf(Instrument instrument) => instrument switch
+    {
+        Histogram<double> => "histogram",
+        Counter<long> or ObservableCounter<long> or ObservableCounter<double> => "counter",
+        _ => "gauge",
+    };
+
+    /// <param name="bound">of a bucket; else empty</param>
+    private void Sample(
+        string name, string suffix, ReadOnlySpan<KeyValuePair<string, object?>> labels, string bound, double value)
+    {
+        Text(name);
+        Text(suffix);
+        var open = "{";
+        foreach (var (label, text) in labels)
+        {
+            Label(open, label, text as string ?? "");
+            open = ",";
+        }
+        if (bound.Length > 0)
+        {
+            Label(open, "le", bound);
+            open = ",";
+        }
+        Text(open == "{" ? " " : "} ");
+        value.TryFormat(buffer.GetSpan(LongestNumber), out var written, default, CultureInfo.InvariantCulture);
+        buffer.Advance(written);
+        Text("\n");
+    }
+
+    private void Label(string open, string name, string value)
+    {
+        Text(open);
+        Text(name);
+        Text("=\"");
+        Text(value.AsSpan().ContainsAny(Special)
+            ? value.Replace("\\", @"\\").Replace("\"", "\\\"").Replace("\n", @"\n")
+            : value);
+        Text("\"");
+    }
+
+    private void Text(string text) =>
+        buffer.Advance(Encoding.UTF8.GetBytes(text, buffer.GetSpan(Encoding.UTF8.GetMaxByteCount(text.Length))));
+}

@@ -1,0 +1,23 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>What this node counts, for Prometheus. Answers whatever the managers do.</summary>
+internal sealed class MetricsEndpoint(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", WriteAsync)
+        .Requires(Verb.Read, "metric");
+
+    private async Task WriteAsync(HttpContext http)
+    {
+        using var buffer = new PooledBuffer();
+        await context.Metrics.WriteAsync(buffer, http.RequestAborted);
+        http.Response.ContentType = MetricText.ContentType;
+        http.Response.ContentLength = buffer.Written.Length;
+        await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
+    }
+}

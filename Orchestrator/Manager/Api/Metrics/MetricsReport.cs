@@ -1,0 +1,79 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>
+/// All that the instruments of this daemon tell. What happens is added up from the start on; what is so now is asked
+/// for when somebody reads.
+/// </summary>
+internal sealed class MetricsReport : IDisposable
+{
+    private readonly ConcurrentDictionary<Instrument, InstrumentTotals> _totals = new();
+    private readonly MeterListener _listener;
+    private readonly Meter _gauges;
+    private readonly TaskGauges _tasks;
+    private readonly TrafficGauges _traffic;
+
+    public MetricsReport(ApiContext context)
+    {
+        _gauges = new Meter(Instruments.MeterName, version: null, tags: null, scope: this);
+        NodeGauges.AddTo(_gauges, context);
+        StateGauges.AddTo(_gauges, context);
+        CertificateGauges.AddTo(_gauges, context);
+        BackupGauges.AddTo(_gauges, context);
+        AutoscaleGauges.AddTo(_gauges, context);
+        QueueGauges.AddTo(_gauges, context);
+        PluginGauges.AddTo(_gauges, context);
+        _tasks = new TaskGauges(_gauges, context);
+        _traffic = new TrafficGauges(_gauges, context);
+        _listener = Listen(
+            instrument => instrument.IsObservable
+                ? null
+                : _totals.GetOrAdd(instrument, static added => new InstrumentTotals(added)),
+            static (_, value, labels, totals) => ((InstrumentTotals)totals!).Add(value, labels));
+    }
+
+    /// <summary>Reads the tasks and the proxies; the instruments report the last reading.</summary>
+    public Task LookAsync(CancellationToken ct) => Task.WhenAll(_tasks.LookAsync(ct), _traffic.LookAsync(ct));
+
+    public async Task WriteAsync(PooledBuffer buffer, CancellationToken ct)
+    {
+        await LookAsync(ct);
+        var text = new MetricText(buffer);
+        foreach (var totals in _totals.Values.OrderBy(totals => totals.Name, StringComparer.Ordinal))
+            totals.Write(text);
+        using var gauges = Listen(
+            instrument => instrument.IsObservable ? text : null,
+            static (instrument, value, labels, text) => ((MetricText)text!).Add(instrument, value, labels));
+        gauges.RecordObservableInstruments();
+        _traffic.WriteDurations(text);
+    }
+
+    public void Dispose()
+    {
+        _listener.Dispose();
+        _gauges.Dispose();
+    }
+
+    /// <param name="choose">what the callback gets with an instrument's values; null: not that instrument</param>
+    private MeterListener Listen(Func<Instrument, object?> choose, MeasurementCallback<double> take)
+    {
+        var listener = new MeterListener
+        {
+            InstrumentPublished = (instrument, listener) =>
+            {
+                // Another scope is another daemon's in the same process.
+                if (instrument.Meter is { Name: Instruments.MeterName, Scope: var scope }
+                    && (scope is null || scope == this) && choose(instrument) is { } state)
+                    listener.EnableMeasurementEvents(instrument, state);
+            },
+        };
+        listener.SetMeasurementEventCallback(take);
+        listener.SetMeasurementEventCallback<long>(
+            (instrument, value, labels, state) => take(instrument, value, labels, state));
+        listener.Start();
+        return listener;
+    }
+}

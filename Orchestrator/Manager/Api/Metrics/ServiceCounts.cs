@@ -1,0 +1,48 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>What several gauges tell of a service.</summary>
+/// <param name="Wanted">null for a job: it comes to an end, and then nothing is missing</param>
+/// <param name="Running">as <paramref name="Wanted"/></param>
+/// <param name="Failures">in a row, of the task that has most</param>
+internal sealed record ServiceCount(ServiceSpec Spec, long? Wanted, long? Running, long Failures)
+{
+    public required ImmutableArray<KeyValuePair<TaskState, int>> ByState { get; init; }
+}
+
+/// <summary>Counts the tasks of all services once for each state, however many gauges ask.</summary>
+internal sealed class ServiceCounts
+{
+    private volatile Counted? _last;
+
+    public ImmutableArray<ServiceCount> Of(StateSnapshot state)
+    {
+        if (_last is { } last && last.State.TryGetTarget(out var counted) && ReferenceEquals(counted, state))
+            return last.Services;
+        ImmutableArray<ServiceCount> services = [.. state.Services.Values.Select(service => Count(state, service))];
+        _last = new Counted(new WeakReference<StateSnapshot>(state), services);
+        return services;
+    }
+
+    private static ServiceCount Count(StateSnapshot state, Service service)
+    {
+        var byState = new SortedDictionary<TaskState, int>();
+        var failures = 0;
+        foreach (var task in state.TasksOf(service.Id).Values)
+        {
+            byState[task.Status.State] = byState.GetValueOrDefault(task.Status.State) + 1;
+            if (task.Desired <= TaskState.Complete)
+                failures = Math.Max(failures, task.Restart?.Failures ?? 0);
+        }
+        var status = service.Spec.Mode.IsJob ? null : ServiceMapper.Status(state, service);
+        return new ServiceCount(service.Spec, (long?)status?.DesiredTasks, (long?)status?.RunningTasks, failures)
+        {
+            ByState = [.. byState],
+        };
+    }
+
+    /// <param name="State">weak: a state that nobody uses any more is not kept for this</param>
+    private sealed record Counted(WeakReference<StateSnapshot> State, ImmutableArray<ServiceCount> Services);
+}

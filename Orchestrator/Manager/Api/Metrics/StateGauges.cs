@@ -1,0 +1,98 @@
+using System.Diagnostics.Metrics;
+using Orchestrator.Control.Store;
+using static Orchestrator.Core.Primitives.Instruments;
+
+namespace Orchestrator.Manager.Api.Metrics;
+
+/// <summary>
+/// Numbers of the cluster's state, read from the snapshot that this manager has at the moment. A worker has none.
+/// </summary>
+internal static class StateGauges
+{
+    private static readonly Measurement<long>[] None = [];
+
+    public static void AddTo(Meter meter, ApiContext context)
+    {
+        // Names as Docker's managers have them, _total included though these go down too.
+        Add("swarm_manager_nodes", "The number of nodes", Nodes);
+        Add("swarm_manager_tasks_total", "The number of tasks in the cluster object store", Tasks);
+        Count("swarm_manager_services_total", "The number of services in the cluster object store",
+            state => state.Services.Count);
+        Count("swarm_manager_networks_total", "The number of networks in the cluster object store",
+            state => state.Networks.Count);
+        Count("swarm_manager_secrets_total", "The number of secrets in the cluster object store",
+            state => state.Secrets.Count);
+        Count("swarm_manager_configs_total", "The number of configs in the cluster object store",
+            state => state.Configs.Count);
+
+        Add("swarmnet_node_ready", "Whether the managers receive the node's heartbeats", NodesByName);
+        var services = new ServiceCounts();
+        Add("swarmnet_service_tasks", "Tasks of the service by state, including finished tasks in the history",
+            state => services.Of(state).SelectMany(TasksByState));
+        Add("swarmnet_service_wanted_tasks", "Desired number of tasks of the service; not reported for jobs",
+            state => OfEach(services.Of(state), service => service.Wanted));
+        Add("swarmnet_service_running_tasks", "Running tasks of the service that are meant to keep running",
+            state => OfEach(services.Of(state), service => service.Running));
+        Add("swarmnet_service_failures", "Highest number of consecutive failures among the service's tasks",
+            state => OfEach(services.Of(state), service => service.Failures));
+        Add("swarmnet_service_update", "1 for the state of the service's last update", Updates);
+        Count("swarmnet_unplaced_tasks",
+            "Tasks waiting to be assigned to a node", state => state.UnplacedTasks.Count());
+        Count("swarmnet_raft_applied_index",
+            "Index of the last Raft log entry applied on this manager", state => (long)state.Index);
+        meter.CreateObservableGauge("swarmnet_managers_spare",
+            () => context.Manager is { } manager ? [new Measurement<long>(manager.Group.Status.Margin)] : None,
+            null, "Managers that can fail without loss of quorum; negative if quorum is lost");
+
+        void Count(string name, string help, Func<StateSnapshot, long> count) =>
+            Add(name, help, state => [new(count(state))]);
+
+        void Add(string name, string help, Func<StateSnapshot, IEnumerable<Measurement<long>>> read) =>
+            meter.CreateObservableGauge(name, () => context.Manager is { } manager ? read(manager.Store.Current) : None,
+                null, help);
+    }
+
+    /// <summary>Each state, also those that no node is in: as Docker does, so that nothing has to be guessed.</summary>
+    private static IEnumerable<Measurement<long>> Nodes(StateSnapshot state)
+    {
+        var counts = state.Nodes.Values.CountBy(node => node.Status.State).ToDictionary();
+        return Enum.GetValues<NodeState>().Select(one =>
+            new Measurement<long>(counts.GetValueOrDefault(one), Label("state", one.Word())));
+    }
+
+    private static IEnumerable<Measurement<long>> Tasks(StateSnapshot state)
+    {
+        var counts = state.Tasks.Values.CountBy(task => task.Status.State).ToDictionary();
+        return Enum.GetValues<TaskState>().Select(one =>
+            new Measurement<long>(counts.GetValueOrDefault(one), Label("state", one.Word())));
+    }
+
+    private static IEnumerable<Measurement<long>> NodesByName(StateSnapshot state) => state.Nodes.Values.Select(node =>
+        new Measurement<long>(
+            node.Status.State == NodeState.Ready ? 1 : 0,
+            Label("node_id", node.Id.Value), Label("node", node.Description.Hostname),
+            Label("role", node.Spec.Role.Word())));
+
+    private static IEnumerable<Measurement<long>> TasksByState(ServiceCount service) => service.ByState.Select(count =>
+        new Measurement<long>(count.Value, [.. LabelsOf(service.Spec), Label("state", count.Key.Word())]));
+
+    private static IEnumerable<Measurement<long>> OfEach(
+        ImmutableArray<ServiceCount> services, Func<ServiceCount, long?> read) =>
+        from service in services
+        let count = read(service)
+        where count is not null
+        select new Measurement<long>(count.Value, LabelsOf(service.Spec));
+
+    private static IEnumerable<Measurement<long>> Updates(StateSnapshot state) =>
+        from service in state.Services.Values
+        let update = service.UpdateStatus
+        where update is not null
+        select new Measurement<long>(
+            1, [.. LabelsOf(service.Spec), Label("state", update.State.Word())]);
+
+    private static KeyValuePair<string, object?>[] LabelsOf(ServiceSpec spec) => LabelsOf(spec.Namespace, spec.Name);
+
+    /// <summary>The series of the default namespace have no <c>namespace</c> label.</summary>
+    public static KeyValuePair<string, object?>[] LabelsOf(string space, string service) =>
+        space.Length == 0 ? [Label("service", service)] : [Label("namespace", space), Label("service", service)];
+}

@@ -1,0 +1,200 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Engines;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>Networks of the cluster, and those that this node has of its own.</summary>
+internal sealed class NetworkEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/networks", ListAsync).Requires(Verb.Read, "network");
+        routes.MapGet("/networks/{id}", InspectAsync).Requires(Verb.Read, "network");
+        routes.MapPost("/networks/create", CreateAsync).Requires(Verb.Create, "network");
+        routes.MapPost("/networks/prune", PruneAsync).Requires(Verb.Prune, "network");
+        routes.MapDelete("/networks/{id}", RemoveAsync).Requires(Verb.Delete, "network");
+        routes.MapPost("/networks/{id}/connect", http => HostNetworks.AttachAsync(http, context, "connect"))
+            .Requires(Verb.Update, "network");
+        routes.MapPost("/networks/{id}/disconnect", http => HostNetworks.AttachAsync(http, context, "disconnect"))
+            .Requires(Verb.Update, "network");
+        routes.MapPost("/swarmnet/v1/networks/{id}/share", http => ShareAsync(http, NetworkSharing.Share))
+            .Requires(Verb.Update, "network");
+        routes.MapPost("/swarmnet/v1/networks/{id}/unshare", http => ShareAsync(http, NetworkSharing.Unshare))
+            .Requires(Verb.Update, "network");
+    }
+
+    /// <summary>Those of the cluster are known to managers.</summary>
+    private async Task ListAsync(HttpContext http)
+    {
+        if (HostEngine(http) is { } host)
+        {
+            await HostNetworks.ListAsync(http, context, host);
+            return;
+        }
+        var local = LocalNetworks(http) is { } engine ? await engine.ListAsync(http.RequestAborted) : [];
+        IReadOnlyList<NetworkDto> list = [.. NetworkList.Find(context.ManagerFor(http)?.State, local, http)];
+        await Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNetworkDto);
+    }
+
+    private async Task InspectAsync(HttpContext http)
+    {
+        var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
+        // A client asks for a predefined network in the swarm's scope before it attaches a service to it.
+        if (HostEngine(http) is { } host && !IsInCluster(http, name)
+            && (context.Manager is null || scope != PredefinedNetworks.SwarmScope))
+        {
+            await HostNetworks.InspectAsync(http, context, host);
+            return;
+        }
+        var network = PredefinedNetworks.Find(name, scope)
+            ?? (scope is "" or PredefinedNetworks.LocalScope ? await FindLocalAsync(http, name) : null)
+            ?? OfCluster(http, name, scope);
+        await Respond.JsonAsync(http, network, WireJson.Default.NetworkDto);
+    }
+
+    /// <summary>One that this node's engine has of its own, unless the cluster has one of that name.</summary>
+    private async Task<NetworkDto?> FindLocalAsync(HttpContext http, string text)
+    {
+        if (LocalNetworks(http) is not { } engine
+            || (context.ManagerFor(http) is { } manager && Lookups.HasNetwork(manager.State, text)))
+            return null;
+        return (await engine.ListAsync(http.RequestAborted)).FirstOrDefault(network => network.Name == text
+            || (text.Length >= PredefinedNetworks.ShortId && network.Id.StartsWith(text, StringComparison.Ordinal)));
+    }
+
+    private NetworkDto OfCluster(HttpContext http, string name, string scope)
+    {
+        if (scope == PredefinedNetworks.LocalScope)
+            throw ApiException.Missing($"network {name} not found in the scope {scope}");
+        var state = context.RequireManager(http).State;
+        return NetworkMapper.Write(
+            state, Lookups.Network(state, name), context.Node.Status.NodeId, http.Flag("verbose"));
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
+        if (NetworkMapper.IsOfOneEngine(network))
+            NetworkPrivileges.RequireEngine(Caller.Of(http));
+        if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
+            throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
+                + "or use an overlay network");
+        if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network)
+            && !IsInCluster(http, network.Name ?? ""))
+        {
+            await host.ForwardAsync(
+                http, body: JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto));
+            return;
+        }
+        var created = context.Node.Networks is { } engine && NetworkMapper.IsOfOneEngine(network)
+            ? await CreateLocalAsync(http, engine, network)
+            : await CreateAsync(http, network);
+        await Respond.JsonAsync(
+            http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
+    }
+
+    /// <summary>
+    /// Without a driver, one engine creates a bridge and a cluster an overlay. Compose's containers must be able to
+    /// join theirs.
+    /// </summary>
+    private NetworkCreateDto WithDefaults(HttpContext http, NetworkCreateDto network) =>
+        !string.IsNullOrEmpty(network.Driver) || network.Scope == PredefinedNetworks.SwarmScope || network.Ingress
+            ? network
+        : HostEngine(http) is not null || network.Scope == PredefinedNetworks.LocalScope
+            ? network with { Driver = "bridge" }
+        : network with
+        {
+            Attachable = network.Attachable || Wire.Texts(network.Labels).ContainsKey("com.docker.compose.project"),
+        };
+
+    private async Task<NetworkCreateResponseDto> CreateAsync(HttpContext http, NetworkCreateDto network)
+    {
+        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
+        var spec = NetworkMapper.Read(network);
+        var id = await NetworkWrites.CreateAsync(manager, spec, ct);
+        var warning = SpecWarnings.Of(spec, manager.State);
+
+        // The caller's next command may be `docker run --network`.
+        if (spec is { Attachable: true, Driver: NetworkSpec.Overlay } && context.Node.Networks is { } engine
+            && !await engine.WaitForAsync(id, manager.Time, ct))
+            warning += (warning.Length > 0 ? "; " : "")
+                + "this host's Docker engine does not have the network yet: run 'swarmnet doctor'";
+        return new NetworkCreateResponseDto { Id = id.Value, Warning = warning };
+    }
+
+    private Task<NetworkCreateResponseDto> CreateLocalAsync(
+        HttpContext http, ILocalNetworks engine, NetworkCreateDto network) =>
+        context.ManagerFor(http) is { } manager && Lookups.HasNetwork(manager.State, network.Name ?? "")
+            ? throw ApiException.Conflict($"network with name {network.Name} already exists")
+            : engine.CreateAsync(network, http.RequestAborted);
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var name = http.RouteText("id");
+        if (PredefinedNetworks.NameOf(name) is { } own)
+            throw new ApiException(
+                StatusCodes.Status403Forbidden, $"{own} is a pre-defined network and cannot be removed",
+                ErrorCodes.PredefinedNetwork);
+        if (HostEngine(http) is { } host && !IsInCluster(http, name) && !await IsClusterCopyAsync(host, name, http))
+        {
+            await host.ForwardAsync(http);
+            return;
+        }
+        if (await FindLocalAsync(http, name) is { } local)
+            await context.Node.Networks!.RemoveAsync(local.Id, http.RequestAborted);
+        else
+            await NetworkWrites.RemoveAsync(context.RequireManager(http), name, http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private Task ShareAsync(
+        HttpContext http, Func<StateSnapshot, string, IReadOnlyList<string>, IEnumerable<Change>> decide)
+    {
+        var manager = context.RequireManager(http);
+        string[] names = [.. http.Request.Query["namespace"].OfType<string>()];
+        return manager.UntilAcceptedAsync(
+            state => decide(state.In(manager.Namespace), http.RouteText("id"), names), http.RequestAborted)
+            .ThenEmptyAsync(http);
+    }
+
+    private async Task PruneAsync(HttpContext http)
+    {
+        if (context.Node.Status.Role == LocalNodeRole.Inactive && HostEngine(http) is { } host)
+        {
+            await host.ForwardAsync(http);
+            return;
+        }
+        var manager = context.RequireManager(http);
+        var filter = new PruneFilter(
+            ListFilters.Of(http, "label", "label!", "until", "dangling"), manager.Time.GetUtcNow());
+        var removed = await NetworkWrites.PruneAsync(manager, filter.Fits, http.RequestAborted);
+        await Respond.JsonAsync(http, new NetworkPruneResponseDto { NetworksDeleted = Wire.OrNull(removed) },
+            WireJson.Default.NetworkPruneResponseDto);
+    }
+
+    /// <summary>This host's engine, if the request addresses it rather than the cluster as a whole.</summary>
+    private NodeEngine? HostEngine(HttpContext http) =>
+        MayUseEngine(http) && context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
+
+    private ILocalNetworks? LocalNetworks(HttpContext http) => MayUseEngine(http) ? context.Node.Networks : null;
+
+    private static bool MayUseEngine(HttpContext http) => HttpMethods.IsGet(http.Request.Method)
+        ? NetworkPrivileges.MayReadEngine(Caller.Of(http))
+        : NetworkPrivileges.MayChangeEngine(Caller.Of(http));
+
+    private bool IsInCluster(HttpContext http, string name) =>
+        NetworkIds.InCluster(context.ManagerFor(http)?.State, name) is not null;
+
+    private static async Task<bool> IsClusterCopyAsync(NodeEngine engine, string name, HttpContext http) =>
+        (await engine.ListNetworksAsync(http.RequestAborted)).Any(
+            network => network.ClusterId.Length > 0 && network.IsNamed(name));
+}

@@ -1,0 +1,66 @@
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>The node's own networks and those of the cluster, by filters.</summary>
+internal static class NetworkList
+{
+    /// <param name="state">null on a node that is no manager</param>
+    /// <param name="local">that people made on this node's engine</param>
+    public static IEnumerable<NetworkDto> Find(
+        StateSnapshot? state, IReadOnlyList<NetworkDto> local, HttpContext http) =>
+        Filter(state, PredefinedNetworks.All.Concat(local), http);
+
+    /// <param name="own">all networks of this node's engine that are not the cluster's</param>
+    public static IEnumerable<NetworkDto> Filter(StateSnapshot? state, IEnumerable<NetworkDto> own, HttpContext http)
+    {
+        var filters = ListFilters.Of(http, "name", "id", "driver", "scope", "type", "label", "dangling");
+        var (names, ids) = (Patterns(filters["name"]), Patterns(filters["id"]));
+        var inUse = state is null ? null : new InUse(state);
+        var predefined = own.ToLookup(network => NodeNetworks.Has(network.Name));
+        return predefined[true]
+            .Concat(state?.Networks.Values.Select(network => NetworkMapper.Write(network, state.Scope)) ?? [])
+            .Concat(predefined[false])
+            .Where(network =>
+                Fits(names, network.Name)
+                && Fits(ids, network.Id)
+                && filters.Any("driver", driver => driver == network.Driver)
+                && filters.Any("scope", scope => scope == network.Scope)
+                && filters.Any("type", type => IsOfType(type, network))
+                && filters.Labels("label", network.Labels ?? StringMap.Empty)
+                && filters.Any("dangling", text => Flag(text) == IsUnused(inUse, network)));
+    }
+
+    /// <summary>A pattern that is none is taken as the text that it is.</summary>
+    private static Regex[] Patterns(IReadOnlyList<string> texts) =>
+    [
+        .. texts.Select(text =>
+            ClientPattern.TryParse(text, out _) ?? ClientPattern.TryParse(Regex.Escape(text), out _)!),
+    ];
+
+    private static bool Fits(Regex[] patterns, string text) =>
+        patterns.Length == 0 || patterns.Any(pattern => pattern.IsMatch(text));
+
+    private static bool IsOfType(string type, NetworkDto network) => type switch
+    {
+        "builtin" => NodeNetworks.Has(network.Name),
+        "custom" => !NodeNetworks.Has(network.Name),
+        _ => throw ApiException.Bad($"Invalid filter 'type={type}': expected builtin or custom"),
+    };
+
+    private static bool IsUnused(InUse? inUse, NetworkDto network) =>
+        inUse is not null && network.Scope == PredefinedNetworks.SwarmScope
+        && !inUse.IsUsed(NetworkId.From(network.Id));
+
+    private static bool Flag(string text) => text switch
+    {
+        "1" or "true" => true,
+        "0" or "false" => false,
+        _ => throw ApiException.Bad($"Invalid filter 'dangling={text}': expected true or false"),
+    };
+}

@@ -1,0 +1,269 @@
+using System.Globalization;
+using System.Net;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Tasks;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>The cluster's networks, in the two shapes that clients know.</summary>
+internal static class NetworkMapper
+{
+    private const string DefaultIpam = "default";
+
+    /// <exception cref="ApiException">something that is not available</exception>
+    public static NetworkSpec Read(NetworkCreateDto dto)
+    {
+        RefuseUnavailable(dto);
+        return new NetworkSpec
+        {
+            Name = dto.Name ?? "",
+            Labels = Wire.Texts(dto.Labels),
+            Driver = string.IsNullOrEmpty(dto.Driver) ? NetworkSpec.Overlay : dto.Driver,
+            Options = Wire.Texts(dto.Options),
+            Internal = dto.Internal,
+            Attachable = dto.Attachable,
+            Ingress = dto.Ingress,
+            Ipv6 = dto.EnableIpv6 ?? false,
+            Pools = Wire.List(dto.Ipam?.Config, pool => new AddressPool
+            {
+                Subnet = pool.Subnet ?? "",
+                Range = pool.IpRange ?? "",
+                Gateway = pool.Gateway ?? "",
+                Reserved = StringMap.Empty.AddRange(Wire.Texts(pool.AuxiliaryAddresses)
+                    .Select(one => KeyValuePair.Create(one.Key, Usual(one.Value)))),
+            }),
+            ConfigFrom = dto.ConfigFrom?.Network ?? "",
+        };
+    }
+
+    /// <param name="reader">the stored name of the namespace that sees the result; null for the network's own</param>
+    public static NetworkDto Write(SwarmNetwork network, string? reader)
+    {
+        var dto = Write(network);
+        if (reader is null || reader == network.Namespace)
+            dto.SharedWith = Wire.ListOrNull(network.SharedWith, Namespaces.FromStored);
+        else // with the stack's label, removing a stack of that name would try to remove the network
+            (dto.SharedBy, dto.Labels) =
+                (Namespaces.FromStored(network.Namespace), network.Spec.Labels.Remove(StackLabels.Namespace));
+        return dto;
+    }
+
+    private static NetworkDto Write(SwarmNetwork network) => new()
+    {
+        Name = network.Spec.Name,
+        Id = network.Id.Value,
+        Created = network.Meta.CreatedAt,
+        Scope = PredefinedNetworks.SwarmScope,
+        Driver = network.Spec.Driver,
+        EnableIpv4 = true,
+        EnableIpv6 = network.Spec.Ipv6,
+        Ipam = new()
+        {
+            Driver = DefaultIpam,
+            Config = [.. Pools(network).Select(pool => new IpamPoolDto
+            {
+                Subnet = pool.Subnet,
+                IpRange = Wire.OrNull(pool.Range),
+                Gateway = Wire.OrNull(pool.Gateway),
+                AuxiliaryAddresses = Wire.OrNull(pool.Reserved),
+            })],
+        },
+        Internal = network.Spec.Internal,
+        Attachable = network.Spec.Attachable,
+        Ingress = network.Spec.Ingress,
+        ConfigFrom = new() { Network = network.Spec.ConfigFrom },
+        Options = network.Spec.Options,
+        Labels = network.Spec.Labels,
+    };
+
+    /// <summary>With those who are on it.</summary>
+    /// <param name="here">the node whose containers are shown</param>
+    /// <param name="verbose">with the services and tasks of all nodes</param>
+    public static NetworkDto Write(StateSnapshot state, SwarmNetwork network, NodeId? here, bool verbose)
+    {
+        var users = NetworkUsers.Of(state, network.Id);
+        var dto = Write(network, state.Scope);
+        dto.Containers = Containers(state, network, users, here);
+        dto.Peers = Wire.ListOrNull(Nodes(state, users), node => new PeerDto
+        {
+            Name = node.Description.Hostname, Ip = DataAddress(node),
+        });
+        if (verbose)
+            dto.Services = Services(state, network, users);
+        return dto;
+    }
+
+    /// <summary>As tasks show the networks that they are on.</summary>
+    public static StoredNetworkDto WriteStored(SwarmNetwork network)
+    {
+        var spec = network.Spec;
+        return new StoredNetworkDto
+        {
+            Id = network.Id.Value,
+            Version = Meta.Version(network.Meta),
+            CreatedAt = network.Meta.CreatedAt,
+            UpdatedAt = network.Meta.UpdatedAt,
+            Spec = new()
+            {
+                Name = spec.Name,
+                Labels = spec.Labels,
+                DriverConfiguration = new() { Name = spec.Driver, Options = Wire.OrNull(spec.Options) },
+                Ipv6Enabled = spec.Ipv6,
+                Internal = spec.Internal,
+                Attachable = spec.Attachable,
+                Ingress = spec.Ingress,
+                IpamOptions = new()
+                {
+                    Driver = new() { Name = DefaultIpam }, Configs = Wire.ListOrNull(spec.Pools, Stored),
+                },
+                Scope = PredefinedNetworks.SwarmScope,
+            },
+            DriverState = new() { Name = spec.Driver, Options = Wire.OrNull(spec.Options) },
+            IpamOptions = new()
+            {
+                Driver = new() { Name = DefaultIpam }, Configs = Wire.ListOrNull([.. Pools(network)], Stored),
+            },
+        };
+    }
+
+    /// <summary>Addresses with the prefix lengths of their subnets, <c>10.0.1.7/24</c>.</summary>
+    public static IEnumerable<string> Addresses(SwarmNetwork network, NetworkAddress address)
+    {
+        yield return WithPrefix(address.Address, SubnetOf(network, address));
+        if (address.Address6.Length > 0 && network.Spec.Ipv6)
+            yield return WithPrefix(address.Address6, network.Subnet6);
+    }
+
+    /// <summary>IPv6 addresses can be written in many ways.</summary>
+    private static string Usual(string address) =>
+        IsIpv6(address) && IPAddress.TryParse(address, out var parsed) ? parsed.ToString() : address;
+
+    private static bool IsIpv6(string text) => text.Contains(':', StringComparison.Ordinal);
+
+    /// <summary>It does not span the nodes: the engine that is asked makes it for containers of its host.</summary>
+    public static bool IsOfOneEngine(NetworkCreateDto dto) =>
+        dto.ConfigOnly || (!IsOverlay(dto) && dto.Scope != PredefinedNetworks.SwarmScope);
+
+    private static bool IsOverlay(NetworkCreateDto dto) => dto.Driver is null or "" or NetworkSpec.Overlay;
+
+    private static void RefuseUnavailable(NetworkCreateDto dto)
+    {
+        if (dto.ConfigOnly)
+            throw ApiException.NotImplemented("ConfigOnly: config-only networks are stored by each node's engine: "
+                + "create one on each node (docker network create --config-only), and reference it with ConfigFrom");
+        if (dto.EnableIpv4 == false)
+            throw ApiException.NotImplemented("EnableIPv4: networks without IPv4 are not available");
+        if (dto.Ipam?.Driver is not (null or "" or DefaultIpam))
+            throw ApiException.NotImplemented($"IPAM.Driver: '{dto.Ipam.Driver}' is not available: the managers assign "
+                + $"addresses themselves, with the driver '{DefaultIpam}'");
+        if (dto.Ipam?.Options is { Count: > 0 })
+            throw ApiException.Bad($"IPAM.Options: the driver '{DefaultIpam}' has no options");
+        if (dto.Scope is not (null or "" or PredefinedNetworks.SwarmScope or PredefinedNetworks.LocalScope))
+            throw ApiException.Bad($"Scope: unknown value '{dto.Scope}', expected {PredefinedNetworks.SwarmScope}");
+        if (IsOverlay(dto) && dto.Scope == PredefinedNetworks.LocalScope)
+            throw ApiException.Bad("Scope: an overlay network spans all nodes: omit the scope, or set it to "
+                + PredefinedNetworks.SwarmScope);
+        if (IsOfOneEngine(dto))
+            throw ApiException.Bad($"Driver: a network with driver '{dto.Driver}' is local to one node's engine: "
+                + "create it on that node (docker -H unix:///var/run/docker.sock network create). Use --driver overlay "
+                + "for a network that spans nodes, or --scope swarm for a network that each node's engine creates for "
+                + "services");
+    }
+
+    /// <summary>What it got, with what was asked for beside that.</summary>
+    private static IEnumerable<AddressPool> Pools(SwarmNetwork network)
+    {
+        (string, string)[] all = [(network.Subnet, network.Gateway), (network.Subnet6, network.Gateway6)];
+        foreach (var (subnet, gateway) in all)
+        {
+            if (subnet.Length == 0 || (IsIpv6(subnet) && !network.Spec.Ipv6))
+                continue;
+            var asked = network.Spec.Pools.FirstOrDefault(pool => IsIpv6(pool.Subnet) == IsIpv6(subnet))
+                ?? new AddressPool();
+            yield return asked with { Subnet = subnet, Gateway = gateway };
+        }
+        foreach (var subnet in network.ExtraSubnets)
+            yield return new AddressPool { Subnet = subnet };
+    }
+
+    private static StoredPoolDto Stored(AddressPool pool) => new()
+    {
+        Subnet = Wire.OrNull(pool.Subnet), Range = Wire.OrNull(pool.Range), Gateway = Wire.OrNull(pool.Gateway),
+    };
+
+    private static ImmutableArray<Node> Nodes(StateSnapshot state, NetworkUsers users) =>
+    [
+        .. users.Tasks.Select(task => task.NodeId).Concat(users.Containers.Select(one => (NodeId?)one.NodeId))
+            .Distinct().Select(id => id is { } node ? state.Node(node) : null).OfType<Node>(),
+    ];
+
+    private static string DataAddress(Node node) =>
+        node.Description.Networking is { DataAddress.Length: > 0 } said ? said.DataAddress : node.Status.Address;
+
+    private static ImmutableSortedDictionary<string, NetworkContainerDto> Containers(
+        StateSnapshot state, SwarmNetwork network, NetworkUsers users, NodeId? here)
+    {
+        var tasks = users.Tasks.Where(task => task.NodeId == here).Select(task => KeyValuePair.Create(
+            task.Status.Container?.ContainerId is { Length: > 0 } id ? id : task.Id.Value,
+            Container(network, AddressOf(task, network), TaskMapper.NameOf(state.SpecOf(task), task))));
+        var others = users.Containers.Where(one => one.NodeId == here).Select(one => KeyValuePair.Create(
+            one.Endpoint, Container(network, one.Address, "") with { EndpointId = one.Endpoint }));
+        return tasks.Concat(others).ToImmutableSortedDictionary(StringComparer.Ordinal);
+    }
+
+    private static NetworkContainerDto Container(SwarmNetwork network, NetworkAddress address, string name) => new()
+    {
+        Name = name,
+        MacAddress = MacAddress(address.Address),
+        Ipv4Address = WithPrefix(address.Address, SubnetOf(network, address)),
+        Ipv6Address = address.Address6.Length > 0 && network.Spec.Ipv6
+            ? WithPrefix(address.Address6, network.Subnet6)
+            : "",
+    };
+
+    /// <summary>Services that name it, also without tasks, and services of which tasks are still there.</summary>
+    private static ImmutableSortedDictionary<string, NetworkServiceDto> Services(
+        StateSnapshot state, SwarmNetwork network, NetworkUsers users)
+    {
+        var tasks = users.Tasks.ToLookup(task => task.ServiceId);
+        return users.Services.Concat(tasks.Select(own => state.Service(own.Key)).OfType<Service>())
+            .DistinctBy(service => service.Id)
+            .ToImmutableSortedDictionary(
+                service => service.Spec.Name, service => Service(state, network, service, tasks[service.Id]),
+                StringComparer.Ordinal);
+    }
+
+    private static NetworkServiceDto Service(
+        StateSnapshot state, SwarmNetwork network, Service service, IEnumerable<ServiceTask> tasks) => new()
+    {
+        VirtualIp = service.VirtualAddresses.FirstOrDefault(address => address.Network == network.Id)?.Address ?? "",
+        Ports = [.. service.IngressPorts.Select(port => string.Create(
+            CultureInfo.InvariantCulture, $"Target: {port.Target}, Publish: {port.Published}"))],
+        Tasks = [.. tasks.Select(task => new NetworkTaskDto
+        {
+            Name = TaskMapper.NameOf(state.SpecOf(task), task),
+            EndpointIp = AddressOf(task, network).Address,
+            Info = StringMap.Empty.Add(
+                "Host IP", task.NodeId is { } id && state.Node(id) is { } node ? DataAddress(node) : ""),
+        })],
+    };
+
+    private static NetworkAddress AddressOf(ServiceTask task, SwarmNetwork network) =>
+        task.Addresses.First(address => address.Network == network.Id);
+
+    private static string SubnetOf(SwarmNetwork network, NetworkAddress address) => network.ExtraSubnets.FirstOrDefault(
+        subnet => IPNetwork.Parse(subnet).Contains(IPAddress.Parse(address.Address))) ?? network.Subnet;
+
+    private static string WithPrefix(string address, string subnet) =>
+        address + subnet[Math.Max(subnet.IndexOf('/', StringComparison.Ordinal), 0)..];
+
+    /// <summary>As tasks have it: made of the IPv4 address.</summary>
+    private static string MacAddress(string address) => IPAddress.TryParse(address, out var parsed)
+        ? "02:42:" + string.Join(
+            ':', parsed.GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))
+        : "";
+}

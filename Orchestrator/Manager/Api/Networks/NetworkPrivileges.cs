@@ -1,0 +1,59 @@
+using Orchestrator.Core.Access;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>The uses of the network routes that reach beyond the caller's namespace.</summary>
+internal static class NetworkPrivileges
+{
+    private static readonly Permission HostNetworking = new(Verb.Use, "host-namespace");
+
+    /// <summary>The engine's own networks belong to no namespace, and appear only in the default one.</summary>
+    public static bool MayReadEngine(Caller caller) => caller.Namespace == Namespaces.Default
+        && (caller.Has(new Permission(Verb.Read, "engine")) || ControlsHosts(caller)
+            || caller.Grants.Any(grant => grant.Role == AccessRole.WebUiViewer));
+
+    public static bool MayChangeEngine(Caller caller) =>
+        caller.Namespace == Namespaces.Default && ControlsHosts(caller);
+
+    /// <exception cref="ApiException">the caller must not create a network on this host's engine</exception>
+    public static void RequireEngine(Caller caller)
+    {
+        Require(caller, "a network of one engine; use --driver overlay");
+        if (caller.Namespace != Namespaces.Default)
+            throw ApiException.Bad($"Driver: a network of one engine cannot belong to namespace {caller.Namespace}: "
+                + "use --driver overlay");
+    }
+
+    /// <summary>Nodes route a subnet's addresses before all others, so a chosen one can capture any traffic.</summary>
+    /// <exception cref="ApiException">the caller must not create the network</exception>
+    public static void RequireToCreate(Caller caller, NetworkSpec spec)
+    {
+        if (spec.Ingress)
+            Require(caller, "the ingress network");
+        if (spec.Driver != NetworkSpec.Overlay)
+            Require(caller, $"a network with driver {spec.Driver}");
+        if (spec.Pools.Any(pool => pool.Subnet.Length > 0))
+            Require(caller, "a chosen subnet; omit it to get a free one");
+        if (spec.Ingress && caller.Namespace != Namespaces.Default)
+            throw ApiException.Bad($"Ingress: the ingress network belongs to the namespace {Namespaces.Default}");
+    }
+
+    /// <exception cref="ApiException">the caller must not remove the network</exception>
+    public static void RequireToRemove(Caller caller, SwarmNetwork network)
+    {
+        if (Namespaces.FromStored(network.Namespace) is var owner && owner != caller.Namespace)
+            throw ApiException.Forbidden(
+                $"network {network.Spec.Name} belongs to namespace {owner}, and can be removed only there");
+        if (network.Spec.Ingress)
+            Require(caller, "the ingress network");
+    }
+
+    private static bool ControlsHosts(Caller caller) =>
+        caller.Has(HostNetworking, Namespaces.All) || caller.Has(new Permission(Verb.Create, "container"));
+
+    private static void Require(Caller caller, string subject)
+    {
+        if (!ControlsHosts(caller))
+            throw ApiException.Forbidden($"{caller.Lacks(HostNetworking, Namespaces.All)}: needed for {subject}");
+    }
+}

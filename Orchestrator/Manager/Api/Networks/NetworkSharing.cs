@@ -1,0 +1,85 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>Decides which other namespaces may use a network. Pure.</summary>
+internal static class NetworkSharing
+{
+    /// <param name="state">the view of the network's own namespace</param>
+    /// <param name="names">of namespaces, as users write them</param>
+    public static IEnumerable<Change> Share(StateSnapshot state, string text, IReadOnlyList<string> names)
+    {
+        var network = Own(state, text);
+        if (network.Spec.Ingress)
+            throw ApiException.Bad("the ingress network cannot be shared: it connects no tasks to each other");
+        var added = Stored(state, network, names).Except(network.SharedWith).ToArray();
+        if (added.Length == 0)
+            return [];
+        if (state.Nodes.Values.FirstOrDefault(MixesNames) is { } older)
+            throw ApiException.Unavailable($"shared networks are not available yet: node {older.Description.Hostname} "
+                + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
+        if (added.FirstOrDefault(space => state.In(space).NetworkNamed(network.Spec.Name) is not null) is { } taken)
+            throw ApiException.Conflict(
+                $"namespace {Namespaces.FromStored(taken)} already has a network named {network.Spec.Name}");
+        return
+        [
+            .. added.Select(space => state.All(StoredKinds.Namespaces).GetValueOrDefault(space))
+                .OfType<ClusterNamespace>().Select(Change.Require),
+            Change.Update(network with
+            {
+                SharedWith = network.SharedWith.AddRange(added).Sort(StringComparer.Ordinal),
+            }),
+            // Creating a network writes this row too, so the name cannot be taken concurrently.
+            Change.Update(state.Cluster!),
+        ];
+    }
+
+    /// <inheritdoc cref="Share"/>
+    public static IEnumerable<Change> Unshare(StateSnapshot state, string text, IReadOnlyList<string> names)
+    {
+        var network = Own(state, text);
+        var removed = Stored(state, network, names).Intersect(network.SharedWith).ToArray();
+        List<Change> changes = [Change.Update(network with { SharedWith = network.SharedWith.RemoveRange(removed) })];
+        foreach (var space in removed)
+        {
+            var users = NetworkUsers.Keeping(state.In(space), network.Id);
+            var user = users.Services.FirstOrDefault()?.Spec
+                ?? users.Tasks.Where(task => !NetworkWrites.IsAbandoned(state, task)).Select(state.SpecOf)
+                    .FirstOrDefault();
+            if (user is not null)
+                throw ApiException.Conflict(
+                    $"network {network.Spec.Name} is in use by service {user.Name} of namespace "
+                    + $"{Namespaces.FromStored(space)}: detach it, and wait for its tasks to stop", ErrorCodes.InUse);
+            if (users.Names is [var name, ..])
+                throw ApiException.Conflict(
+                    $"network {network.Spec.Name} is in use by service name {name.Spec.Name} of namespace "
+                    + $"{Namespaces.FromStored(space)}: remove the name first", ErrorCodes.InUse);
+            changes.AddRange(users.Tasks.Select(task => NetworkWrites.Detach(task, network.Id)));
+        }
+        return removed.Length == 0 ? [] : changes;
+    }
+
+    /// <summary>Its DNS server would give the default namespace's tasks the names of other namespaces.</summary>
+    private static bool MixesNames(Node node) => node is { IsDown: false, Description.Networking: not null }
+        && !node.Description.Abilities.HasFlag(AgentAbilities.Teams);
+
+    private static SwarmNetwork Own(StateSnapshot state, string text)
+    {
+        var network = Lookups.Network(state, text);
+        return network.Namespace == state.Scope ? network : throw ApiException.Bad(
+            $"network {network.Spec.Name} belongs to another namespace: use --namespace "
+            + Namespaces.FromStored(network.Namespace));
+    }
+
+    private static IEnumerable<string> Stored(StateSnapshot state, SwarmNetwork network, IReadOnlyList<string> names) =>
+        names.Count == 0
+            ? throw ApiException.Bad("namespace: at least one is required")
+            : names.Select(name =>
+                name == Namespaces.FromStored(network.Namespace)
+                    ? throw ApiException.Bad($"network {network.Spec.Name} belongs to namespace {name} itself")
+                : name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(name)
+                    ? Namespaces.ToStored(name)
+                : throw ApiException.Missing($"namespace {name} not found"));
+}

@@ -1,0 +1,57 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>
+/// Refuses networks that could carry no task. Subnets are looked at where they are chosen: <see cref="Subnets"/>.
+/// </summary>
+internal static class NetworkValidator
+{
+    /// <summary>Drivers whose one network every node has already.</summary>
+    private static readonly string[] OnlyOnce = ["host", "null", "none"];
+
+    /// <exception cref="ApiException">says what is wrong and where</exception>
+    public static void Check(NetworkSpec spec)
+    {
+        if (NodeNetworks.Has(spec.Name) || spec.Name == "default")
+            throw ApiException.Conflict(
+                $"network with name {spec.Name} already exists: it is predefined on every node");
+        SpecValidator.Name(spec.Name);
+        if (EngineNames.ProblemOf("", spec.Name) is { } problem)
+            throw ApiException.Bad($"Name: {problem}");
+        Texts.Labels("Labels", spec.Labels);
+        Texts.Labels("Options", spec.Options);
+        Driver(spec);
+        if (spec is { Ingress: true, Attachable: true })
+            throw ApiException.Bad("Ingress: an ingress network cannot be attachable");
+        if (spec is { Ingress: true, Internal: true })
+            throw ApiException.Bad(
+                "Ingress: an ingress network cannot be internal: it carries traffic from external clients");
+    }
+
+    private static void Driver(NetworkSpec spec)
+    {
+        Texts.Word("Driver", spec.Driver);
+        if (OnlyOnce.Contains(spec.Driver))
+            throw ApiException.Bad($"Driver: only one instance of \"{spec.Driver}\" network is allowed, and every node "
+                + "has it already");
+        if (spec.Driver == NetworkSpec.Overlay)
+        {
+            if (spec.ConfigFrom.Length > 0)
+                throw ApiException.Bad("ConfigFrom: an overlay network gets its settings from the cluster: ConfigFrom "
+                    + "is only for node-local networks, such as --scope swarm --driver macvlan");
+            return;
+        }
+        if (spec.Ingress)
+            throw ApiException.Bad(
+                $"Ingress: an ingress network must use the driver {NetworkSpec.Overlay}, not {spec.Driver}");
+        if (spec.Ipv6 || !spec.Pools.IsEmpty)
+            throw ApiException.Bad($"IPAM.Config: with driver '{spec.Driver}', each node's engine assigns the "
+                + "addresses: create a config-only network on each node "
+                + "(docker network create --config-only --subnet …), and reference it with ConfigFrom");
+        if (spec.ConfigFrom.Length > 0)
+            Texts.Word("ConfigFrom.Network", spec.ConfigFrom);
+    }
+}

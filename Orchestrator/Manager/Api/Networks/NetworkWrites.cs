@@ -1,0 +1,160 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>Creates and removes networks.</summary>
+internal static class NetworkWrites
+{
+    /// <summary>
+    /// For tasks that are told to stop: a stack's networks are removed right after its services, and have to go then.
+    /// </summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    /// <summary>Users of a network that a refusal names.</summary>
+    private const int MostNamed = 10;
+
+    public static async Task<NetworkId> CreateAsync(ManagerContext manager, NetworkSpec spec, CancellationToken ct)
+    {
+        NetworkValidator.Check(spec);
+        NetworkPrivileges.RequireToCreate(manager.Caller, spec);
+        ClusterLevel.Require(manager, Formats.Networks, "networks");
+        var network = new SwarmNetwork
+        {
+            Id = NetworkId.From(manager.Ids.Next()), Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Spec = spec,
+            Namespace = manager.Namespace,
+        };
+        await manager.UntilAcceptedAsync(state =>
+        {
+            RequireFree(state, spec);
+            var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
+            if (!Subnets.TryAllocate(state, network, out var allocated, out var problem))
+                throw ApiException.Bad(problem);
+            return [Change.Create(allocated), Change.Update(cluster with { LastNetwork = allocated.Number })];
+        }, ct);
+        return network.Id;
+    }
+
+    public static async Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct)
+    {
+        var network = Lookups.Network(manager.State, name);
+        NetworkPrivileges.RequireToRemove(manager.Caller, network);
+        var id = network.Id;
+        await TasksStopAsync(manager, id, ct);
+        await manager.UntilAcceptedAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
+    }
+
+    /// <summary>Removes networks that nobody uses; the ingress network and shared ones stay.</summary>
+    /// <param name="mayGo">which of them</param>
+    /// <returns>their names</returns>
+    public static async Task<ImmutableArray<string>> PruneAsync(
+        ManagerContext manager, Func<SwarmNetwork, bool> mayGo, CancellationToken ct)
+    {
+        ImmutableArray<SwarmNetwork> unused = [.. Unused(manager.State)];
+        if (!unused.IsEmpty)
+            await manager.UntilAcceptedAsync(state => (unused = [.. Unused(state)]).Select(Change.Delete), ct);
+        return [.. unused.Select(network => network.Spec.Name)];
+
+        IEnumerable<SwarmNetwork> Unused(StateSnapshot state)
+        {
+            var inUse = new InUse(state);
+            return state.Networks.Values.Where(network => network is { Spec.Ingress: false, SharedWith.IsEmpty: true }
+                && network.Namespace == manager.Namespace && mayGo(network) && !inUse.IsUsed(network.Id));
+        }
+    }
+
+    private static void RequireFree(StateSnapshot state, NetworkSpec spec)
+    {
+        if (state.NetworkNamed(spec.Name) is not null)
+            throw ApiException.Conflict($"network with name {spec.Name} already exists");
+        if (spec.Ingress && state.Networks.Values.FirstOrDefault(network => network.Spec.Ingress) is { } ingress)
+            throw ApiException.Conflict($"ingress network ({ingress.Id}) is already present: {ingress.Spec.Name}. "
+                + "Remove it first; that is possible while no service publishes ports through the routing mesh",
+                ErrorCodes.InUse);
+    }
+
+    /// <summary>Completes when no task that is to stop holds the network, or when waiting is of no use.</summary>
+    private static async Task TasksStopAsync(ManagerContext manager, NetworkId network, CancellationToken ct)
+    {
+        if (!IsStopping(manager.State.Unscoped, network))
+            return;
+        using var patience = new CancellationTokenSource(Patience, manager.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, ct);
+        try
+        {
+            await foreach (var change in manager.Store.WatchAsync(0, either.Token))
+                if (!IsStopping(change.Snapshot, network))
+                    return;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            // The refusal that follows names those that still run.
+        }
+    }
+
+    /// <summary>Only tasks keep it that are told to stop, on nodes that hear it.</summary>
+    private static bool IsStopping(StateSnapshot state, NetworkId network)
+    {
+        var users = NetworkUsers.Of(state, network);
+        return users is { Services.IsEmpty: true, Containers.IsEmpty: true, Names.IsEmpty: true }
+            && users.Tasks.All(task => IsLeaving(state, task)) && users.Tasks.Any(task => !IsLost(state, task));
+    }
+
+    private static bool IsLeaving(StateSnapshot state, ServiceTask task) =>
+        task.Desired > TaskState.Complete || state.Service(task.ServiceId) is null;
+
+    private static bool IsLost(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is not { } node || state.Node(node) is not { IsDown: false };
+
+    /// <summary>Such a task keeps no network: others cannot reach it, and nobody can say when it ends.</summary>
+    public static bool IsAbandoned(StateSnapshot state, ServiceTask task) =>
+        IsLeaving(state.Unscoped, task) && IsLost(state, task);
+
+    public static Change Detach(ServiceTask task, NetworkId network) =>
+        Change.Update(task with { Addresses = [.. task.Addresses.Where(address => address.Network != network)] });
+
+    private static IEnumerable<Change> Removal(StateSnapshot state, SwarmNetwork network)
+    {
+        if (IsUsedElsewhere(state.Unscoped, network))
+            throw ApiException.Bad($"network {network.Spec.Name} is in use in another namespace", ErrorCodes.InUse);
+        if (network.Spec.Ingress
+            && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publishes)
+            throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
+                + $"{Name(publishes)} depends on it: the service publishes ports through the routing mesh",
+                ErrorCodes.InUse);
+        var users = NetworkUsers.Keeping(state, network.Id);
+        var lost = NetworkUsers.Of(state.Unscoped, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
+        string[] inUse =
+        [
+            .. users.Services.Select(service => $"service {Name(service)}"),
+            .. users.Names.Select(name => $"service name {name.Spec.Name}"),
+            .. users.Containers.Select(one => $"a container on node {NodeName(state, one.NodeId)}"),
+            .. users.Services.IsEmpty
+                ? users.Tasks.Except(lost).Select(
+                    task => $"task {state.NameOf(task)} on node {NodeName(state, task.NodeId)}")
+                : [],
+        ];
+        if (inUse.Length > 0)
+            throw ApiException.Bad(
+                $"network {network.Spec.Name} is in use by {string.Join(", ", inUse.Take(MostNamed))}"
+                + (inUse.Length > MostNamed ? $" and {inUse.Length - MostNamed} more" : ""), ErrorCodes.InUse);
+        return lost.Select(task => Detach(task, network.Id)).Append(Change.Delete(network));
+    }
+
+    private static bool IsUsedElsewhere(StateSnapshot state, SwarmNetwork network)
+    {
+        var users = NetworkUsers.Keeping(state, network.Id);
+        return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
+            .Concat(users.Services.Select(service => service.Spec))
+            .Select(spec => spec.Namespace).Concat(users.Names.Select(name => name.Namespace))
+            .Any(space => space != network.Namespace);
+    }
+
+    private static string Name(Service service) => $"{service.Spec.Name} ({service.Id})";
+
+    private static string NodeName(StateSnapshot state, NodeId? id) =>
+        id is { } node && state.Node(node)?.Description.Hostname is { Length: > 0 } host ? host : $"{id}";
+}

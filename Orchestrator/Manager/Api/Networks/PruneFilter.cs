@@ -1,0 +1,68 @@
+using System.Buffers;
+using System.Globalization;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Networks;
+
+/// <summary>Selects the unused objects that a prune deletes.</summary>
+internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
+{
+    private static readonly SearchValues<char> Number = SearchValues.Create("0123456789.");
+
+    private readonly DateTimeOffset? _until = filters["until"] switch
+    {
+        [] => null,
+        [var text] => Moment(text, now),
+        _ => throw ApiException.Bad("Invalid filter 'until': more than one until filter specified"),
+    };
+
+    public bool Fits(SwarmNetwork network) => Fits(network.Meta.CreatedAt, network.Spec.Labels);
+
+    public bool Fits(DateTimeOffset createdAt, IReadOnlyDictionary<string, string> labels) =>
+        (_until is not { } until || createdAt < until)
+        && filters.Labels("label", labels)
+        && (filters["label!"].Count == 0 || !filters.Labels("label!", labels));
+
+    /// <summary>An age like <c>24h</c> or <c>1h30m</c>, unix seconds, or RFC 3339.</summary>
+    private static DateTimeOffset Moment(string text, DateTimeOffset now)
+    {
+        if (Age(text) is { } age && age < now - DateTimeOffset.MinValue)
+            return now - age;
+        if (decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
+            && seconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds())
+            return DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond));
+        const DateTimeStyles utc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
+        return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, utc, out var moment)
+            ? moment
+            : throw ApiException.Bad($"Invalid filter 'until={text}': expected a duration such as 24h, a Unix "
+                + "timestamp, or a time such as 2026-11-20T17:00:00Z");
+    }
+
+    private static TimeSpan? Age(string text)
+    {
+        var rest = text.AsSpan();
+        var total = 0.0;
+        while (!rest.IsEmpty)
+        {
+            var digits = rest.IndexOfAnyExcept(Number);
+            if (digits <= 0 || !double.TryParse(
+                rest[..digits], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
+                return null;
+            var isMilliseconds = rest[digits..].StartsWith("ms");
+            if (SecondsIn(isMilliseconds ? "ms" : rest.Slice(digits, 1)) is not { } unit)
+                return null;
+            total += number * unit;
+            rest = rest[(digits + (isMilliseconds ? 2 : 1))..];
+        }
+        return text.Length > 0 && total < TimeSpan.MaxValue.TotalSeconds ? TimeSpan.FromSeconds(total) : null;
+    }
+
+    private static double? SecondsIn(ReadOnlySpan<char> unit) => unit switch
+    {
+        "ms" => 0.001,
+        "s" => 1,
+        "m" => 60,
+        "h" => 3600,
+        _ => null,
+    };
+}

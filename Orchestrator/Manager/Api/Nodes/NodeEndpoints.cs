@@ -1,0 +1,61 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Nodes;
+
+internal sealed class NodeEndpoints(ApiContext context)
+{
+    private readonly NodeListCache _all = new();
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/nodes", ListAsync).Requires(Verb.Read, "node");
+        routes.MapGet("/nodes/{id}", InspectAsync).Requires(Verb.Read, "node");
+        routes.MapPost("/nodes/{id}/update", UpdateAsync).Requires(Verb.Update, "node");
+        routes.MapDelete("/nodes/{id}", RemoveAsync).Requires(Verb.Delete, "node");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        if (http.Argument("filters").Length == 0)
+            return Respond.BytesAsync(http, StatusCodes.Status200OK,
+                _all.Get(state, context.TlsInfo.Write(state.Cluster), manager.Group.Status));
+        IReadOnlyList<NodeDto> list = [.. NodeList.Find(state, http).Select(Mapper(manager, state).Write)];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNodeDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var node = Lookups.Node(state, http.RouteText("id"));
+        return Respond.JsonAsync(http, Mapper(manager, state).Write(node), WireJson.Default.NodeDto);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var target = new NodeVersion(http.RouteText("id"), http.ObjectVersion("node"));
+        var spec = NodeMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.NodeSpecDto));
+        await NodeWrites.UpdateAsync(manager, target, spec, http.Flag("force"), http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        await NodeWrites.RemoveAsync(manager, http.RouteText("id"), http.Flag("force"), http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private NodeMapper Mapper(ManagerContext manager, StateSnapshot state) =>
+        new(context.TlsInfo.Write(state.Cluster), manager.Group.Status);
+}

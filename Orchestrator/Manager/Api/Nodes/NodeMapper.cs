@@ -1,0 +1,111 @@
+using Orchestrator.Contracts;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Clustering;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Nodes;
+
+/// <summary>Nodes for one answer.</summary>
+/// <param name="trust">what every node trusts</param>
+internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
+{
+    private const string OverlayPlugin = "Network/overlay";
+
+    public NodeDto Write(Node node) => new()
+    {
+        Id = node.Id.Value,
+        Version = Meta.Version(node.Meta),
+        CreatedAt = node.Meta.CreatedAt,
+        UpdatedAt = node.Meta.UpdatedAt,
+        Spec = Write(node.Spec),
+        Description = Write(node.Description, trust.Of(node)),
+        Status = new()
+        {
+            State = StateOf(node).Word(),
+            Message = Wire.OrNull(MessageOf(node)),
+            Addr = Wire.OrNull(node.Status.Address),
+        },
+        ManagerStatus = group.MemberOf(node.Id) is { } member ? GroupMapper.Status(group, member) : null,
+    };
+
+    private static string MessageOf(Node node) => node switch
+    {
+        { Status.Message: { Length: > 0 } message } => message,
+        { Description.RuntimeError: { Length: > 0 } error } => error,
+        _ => node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var reason)
+            ? $"the disk is full, so the node takes no new tasks: {reason}"
+            : MemoryPressure.Of(node) is { } pressure
+            ? $"the node is under memory pressure and takes no new tasks: {pressure}"
+            : "",
+    };
+
+    /// <summary>
+    /// A node that answers, but whose engine does not, runs nothing new: a list of nodes must show that.
+    /// </summary>
+    private static NodeState StateOf(Node node) =>
+        node.IsReady && node.Description.RuntimeError.Length > 0
+            ? NodeState.Disconnected
+            : node.Status.State;
+
+    public static NodeSpec Read(NodeSpecDto dto) => new()
+    {
+        Name = dto.Name ?? "",
+        Labels = Wire.Texts(dto.Labels),
+        Role = ApiWords.Role(dto.Role ?? ""),
+        Availability = ApiWords.AvailabilityOf(dto.Availability ?? ""),
+    };
+
+    public static PlatformDto Platform(Platform platform) =>
+        new() { Architecture = Wire.OrNull(platform.Architecture), Os = Wire.OrNull(platform.Os) };
+
+    /// <summary>Of <c>Volume/local</c>.</summary>
+    public static PluginDto Plugin(string plugin)
+    {
+        var slash = plugin.IndexOf('/', StringComparison.Ordinal);
+        return new() { Type = plugin[..Math.Max(slash, 0)], Name = plugin[(slash + 1)..] };
+    }
+
+    private static NodeSpecDto Write(NodeSpec spec) => new()
+    {
+        Name = Wire.OrNull(spec.Name),
+        Labels = spec.Labels,
+        Role = spec.Role.Word(),
+        Availability = spec.Availability.Word(),
+    };
+
+    private static NodeDescriptionDto Write(NodeDescription description, TlsInfoDto tls) => new()
+    {
+        Hostname = Wire.OrNull(description.Hostname),
+        Platform = Platform(description.Platform),
+        Resources = ResourceMapper.Write(description.Resources),
+        Engine = new()
+        {
+            EngineVersion = Wire.OrNull(description.EngineVersion),
+            Labels = Wire.OrNull(EngineLabels(description)),
+            Plugins = Wire.ListOrNull(PluginsOf(description), Plugin),
+        },
+        TlsInfo = tls,
+    };
+
+    private static ImmutableSortedDictionary<string, string> EngineLabels(NodeDescription description)
+    {
+        var labels = PushedImage.WithoutLabels(description.EngineLabels);
+        if (description.Runtime.Length > 0)
+            labels = labels.SetItem(LabelNames.Runtime, description.Runtime);
+        if (description.RuntimeError.Length > 0)
+            labels = labels.SetItem(LabelNames.RuntimeError, description.RuntimeError);
+        if (description.DaemonVersion.Length > 0)
+            labels = labels.SetItem(LabelNames.Version, description.DaemonVersion);
+        if (description.Networking is { Error.Length: > 0 } networking)
+            labels = labels.SetItem(LabelNames.NetworkError, networking.Error);
+        return labels;
+    }
+
+    /// <summary>What carries the cluster's networks is the node's own, whatever its engine has.</summary>
+    private static ImmutableArray<string> PluginsOf(NodeDescription description) =>
+        description.Networking is { Error.Length: 0 } && !description.Plugins.Contains(OverlayPlugin)
+            ? description.Plugins.Add(OverlayPlugin)
+            : description.Plugins;
+}

@@ -1,0 +1,119 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Pods;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Scheduling;
+
+namespace Orchestrator.Manager.Api.Nodes;
+
+/// <summary>Changes and removes nodes.</summary>
+internal static class NodeWrites
+{
+    /// <summary>
+    /// Another role is a wish: who belongs to the managers' group follows it, one member after the other.
+    /// </summary>
+    /// <param name="force">a manager is demoted even if that costs the quorum</param>
+    public static Task UpdateAsync(
+        ManagerContext manager, NodeVersion target, NodeSpec spec, bool force, CancellationToken ct)
+    {
+        var before = Lookups.Node(manager.Store.Current, target.Name).Spec;
+        if (spec.Name != before.Name)
+            Texts.Plain("Name", spec.Name);
+        Texts.Labels("Labels", spec.Labels, before.Labels);
+        if (Draining.ProblemOf(spec) is { } problem)
+            throw ApiException.Bad(problem);
+        UsagePlacement.Check(manager, spec, before);
+        if (spec.Labels.ContainsKey(LabelNames.MoveVolumes) && !before.Labels.ContainsKey(LabelNames.MoveVolumes))
+            ClusterLevel.Require(manager, Formats.Pods, "volume moves");
+        return manager.UntilAcceptedAsync(state =>
+        {
+            var node = Lookups.Node(state, target.Name);
+            if (node.Meta.Version != target.Version)
+                throw ApiException.OutOfSequence();
+            var next = node with
+            {
+                Spec = Draining.Following(node.Spec, spec), Meta = node.Meta.Touched(manager.Time.GetUtcNow()),
+            };
+            if (node.Spec.Role != spec.Role)
+                manager.Require(new Permission(Verb.Update, "node-role"), "a manager holds all secrets and the quorum");
+            if (node.Spec.Role != NodeRole.Manager && spec.Role == NodeRole.Manager)
+                RequireRoomForManager(state);
+            var isDemoted = node.Spec.Role == NodeRole.Manager && spec.Role == NodeRole.Worker;
+            return isDemoted
+                ? ManagerLoss.Decide(state, manager.Group.Status, node, force).Prepend(Change.Update(next))
+                : [Change.Update(next)];
+        }, ct);
+    }
+
+    /// <summary>Gives up the node's unfinished tasks in the same step: nobody would ever report on them.</summary>
+    /// <param name="force">a worker goes even if it is up; a manager only if it is down, but then whatever its removal
+    /// costs the others</param>
+    public static Task RemoveAsync(ManagerContext manager, string name, bool force, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            var node = Lookups.Node(state, name);
+            var removal = Removal(state, node, manager.Time.GetUtcNow());
+            var group = manager.Group.Status;
+            if (group.MemberOf(node.Id) is not null)
+            {
+                RequireMayGo(node, group, force);
+                return ManagerLoss.Decide(state, group, node, force).Concat(removal);
+            }
+            if (node.IsReady && !force)
+                throw ApiException.Bad($"node {node.Id} is not down and can't be removed");
+            if (!force)
+                RequireEnded(state, node);
+            return removal;
+        }, ct);
+
+    private static void RequireRoomForManager(StateSnapshot state)
+    {
+        if (ManagerCount.Problem(state.Nodes.Values) is { } problem)
+            throw ApiException.Bad(problem);
+    }
+
+    /// <summary>Its tasks are given up, and replaced at once: exclusive ones must not run on.</summary>
+    private static void RequireEnded(StateSnapshot state, Node node)
+    {
+        var running = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()).ToArray();
+        if (node.Status.State == NodeState.Unknown && running.Length > 0)
+            throw ApiException.Bad($"node {node.Id} is not down and can't be removed: its state is still unknown. "
+                + "Wait until it is down, or use --force if you are sure that the host is powered off");
+        if (running.FirstOrDefault(task => PodIdentity.AwaitsNode(state, task)) is { } pod)
+            throw ApiException.Bad($"node {node.Id} may still be running {state.NameOf(pod)}, a pod of a StatefulSet. "
+                + "Bring the node back, or use --force if you are sure that the host is powered off");
+        if (running.FirstOrDefault(task => NodeFitness.MayRunOn(state, task)) is { } exclusive)
+            throw ApiException.Bad(
+                $"node {node.Id} may still be running {state.NameOf(exclusive)}, which is exclusive. "
+                + (node.Status.HasNoDaemon ? "Start its daemon" : "Wait until the node has stopped the task")
+                + ", or use --force if you are sure that the host is powered off");
+    }
+
+    private static void RequireMayGo(Node node, GroupStatus group, bool force)
+    {
+        if (!node.IsDown || !force)
+            throw ApiException.Bad($"node {node.Id} is a cluster manager and is a member of the raft cluster. "
+                + RemainingVoters.Of(group, member => member.Node != node.Id).Text
+                + "It must be demoted to worker before removal"
+                + (node.IsDown ? ", or removed with --force, since it is down" : ""));
+    }
+
+    private static IEnumerable<Change> Removal(StateSnapshot state, Node node, DateTimeOffset now) => state
+        .TasksOn(node.Id).Values
+        .Where(task => !task.Status.State.IsTerminal())
+        .Select(task => Change.Update(task with
+        {
+            Meta = task.Meta.Touched(now),
+            Status = task.Status with
+            {
+                State = TaskState.Orphaned, Timestamp = now, Message = "the node was removed from the cluster",
+            },
+        }))
+        .Append(Change.Delete(node));
+}
+
+/// <summary>The node to change, as the caller last saw it.</summary>
+/// <param name="Name">id, name or the beginning of an id</param>
+internal readonly record struct NodeVersion(string Name, ulong Version);

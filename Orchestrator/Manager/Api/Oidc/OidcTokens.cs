@@ -1,0 +1,113 @@
+using System.Buffers.Text;
+using System.Text.Json;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Access;
+
+namespace Orchestrator.Manager.Api.Oidc;
+
+/// <summary>Accepts the tokens of identity providers as bearer tokens.</summary>
+internal static class OidcTokens
+{
+    private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
+
+    /// <summary>Only asymmetric ones: with HS256, a public key or the client secret would sign tokens.</summary>
+    private static readonly string[] Algorithms =
+        ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
+
+    /// <returns>null unless a trusted issuer has signed the token</returns>
+    /// <exception cref="ApiException">a genuine token gives no access, or its issuer is unavailable</exception>
+    public static ValueTask<CredentialCheck?> CheckOfAsync(
+        ManagerContext manager, string token, CancellationToken ct) =>
+        manager.Store.Current.All(StoredKinds.IdentityProviders).Count == 0
+            ? new((CredentialCheck?)null)
+            : new(SelectAndValidateAsync(manager, token, ct));
+
+    /// <inheritdoc cref="CheckOfAsync"/>
+    public static async Task<TokenClaims?> ValidateAsync(
+        IdentityProvider provider, string token, TimeProvider time, CancellationToken ct)
+    {
+        var cache = IssuerCache.Of(provider, time);
+        var keys = (await cache.GetAsync().WaitAsync(ct)).SigningKeys;
+        var result = await VerifyAsync(provider, token, keys, checksClaims: true);
+        // For an unknown key, the library reports a claim error instead of the signature error, so verify that first.
+        if (!result.IsValid && !(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
+        {
+            keys = (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys;
+            if (!(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
+                return null;
+            result = await VerifyAsync(provider, token, keys, checksClaims: true);
+        }
+        if (result is not { IsValid: true, SecurityToken: JsonWebToken valid })
+            return Explain(result.Exception, provider) is { } reason
+                ? throw UserAuthentication.Unauthenticated(reason)
+                : null;
+        // Some providers list other clients in the audience of a token, whose holder could then use it here.
+        if (provider.SignIn && valid.Azp.Length > 0 && valid.Azp != provider.Audience)
+            throw UserAuthentication.Unauthenticated("the token was issued to another client of the identity provider");
+        using var payload = JsonDocument.Parse(Base64Url.DecodeFromChars(valid.EncodedPayload));
+        var claims = new TokenClaims(payload.RootElement.Clone(), new DateTimeOffset(valid.ValidTo, TimeSpan.Zero));
+        return claims.PrincipalFor(provider) is null
+            ? throw ApiException.Forbidden(claims.RefusalFor(provider))
+            : claims;
+    }
+
+    private static async Task<CredentialCheck?> SelectAndValidateAsync(
+        ManagerContext manager, string token, CancellationToken ct)
+    {
+        if (Select(manager.Store.Current, token) is not { } provider
+            || await ValidateAsync(provider, token, manager.Time, ct) is not { } claims)
+            return null;
+        return (state, now) => now - ClockSkew < claims.ExpiresAt
+            && state.All(StoredKinds.IdentityProviders).GetValueOrDefault(provider.Name) is { } current
+            && current.UniqueName == provider.UniqueName && current.CaCertificate == provider.CaCertificate
+                ? claims.PrincipalFor(current)
+                : null;
+    }
+
+    /// <summary>Reads the unverified token only to choose among the stored providers.</summary>
+    private static IdentityProvider? Select(StateSnapshot state, string token)
+    {
+        try
+        {
+            var unverified = new JsonWebToken(token);
+            return state.All(StoredKinds.IdentityProviders).Values.Where(one => one.Issuer == unverified.Issuer)
+                .OrderBy(one => !unverified.Audiences.Contains(one.Audience, StringComparer.Ordinal))
+                .ThenBy(one => one.Name, StringComparer.Ordinal).FirstOrDefault();
+        }
+        catch (Exception e) when (e is ArgumentException or SecurityTokenException or FormatException or JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static Task<TokenValidationResult> VerifyAsync(
+        IdentityProvider provider, string token, IEnumerable<SecurityKey> keys, bool checksClaims) =>
+        new JsonWebTokenHandler().ValidateTokenAsync(token, new TokenValidationParameters
+        {
+            ValidIssuer = provider.Issuer,
+            ValidAudience = provider.Audience,
+#pragma warning disable CA5404 // a pass without these checks never grants access
+            ValidateAudience = checksClaims,
+            ValidateLifetime = checksClaims,
+            RequireExpirationTime = checksClaims,
+#pragma warning restore CA5404
+            IgnoreTrailingSlashWhenValidatingAudience = false,
+            IssuerSigningKeys = keys,
+            ValidAlgorithms = Algorithms,
+            RequireSignedTokens = true,
+            ClockSkew = ClockSkew,
+        });
+
+    /// <returns>null for a token that may be forged, which counts as a failed login</returns>
+    private static string? Explain(Exception? error, IdentityProvider provider) => error switch
+    {
+        SecurityTokenExpiredException e => $"the token expired at {e.Expires:u}",
+        SecurityTokenNotYetValidException e => $"the token is not valid before {e.NotBefore:u}: check the clocks",
+        SecurityTokenNoExpirationException => "the token has no expiry",
+        SecurityTokenInvalidAudienceException =>
+            $"the token is for another audience: identity provider {provider.Name} requires {provider.Audience}",
+        _ => null,
+    };
+}

@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Orchestrator.Manager.Api.Access;
+
+namespace Orchestrator.Manager.Api.Oidc;
+
+/// <summary>The claims of a validated token, and the principal that a provider's mappings make of them.</summary>
+internal sealed class TokenClaims
+{
+    private const string Email = "email";
+    private const int MaxTextLength = 200;
+    private const int DigestLength = 16;
+
+    private readonly JsonElement _payload;
+
+    public TokenClaims(JsonElement payload, DateTimeOffset expiresAt) => (_payload, ExpiresAt) = (payload, expiresAt);
+
+    public DateTimeOffset ExpiresAt { get; }
+
+    /// <summary>The items of a list, or the only value. An e-mail address counts only if it is verified.</summary>
+    /// <param name="claim">a name, or a path such as <c>realm_access.roles</c></param>
+    public IEnumerable<string> Values(string claim) =>
+        (claim == Email && !Values("email_verified").Contains("true") ? null : Find(_payload, claim)) switch
+        {
+            null => [],
+            { ValueKind: JsonValueKind.Array } list => list.EnumerateArray().Select(TextOf).OfType<string>(),
+            { } one => TextOf(one) is { } text ? [text] : [],
+        };
+
+    /// <returns>null if the token names no user or gets no role</returns>
+    public Principal? PrincipalFor(IdentityProvider provider)
+    {
+        var groups = Values(provider.GroupsClaim).ToHashSet(StringComparer.Ordinal);
+        ImmutableArray<RoleBinding> bindings =
+        [
+            .. provider.Groups.Where(mapping => groups.Contains(mapping.Group)).SelectMany(mapping => mapping.Bindings)
+                .Concat(provider.Rules.Where(Matches).SelectMany(rule => rule.Bindings)).Distinct(),
+        ];
+        return !bindings.IsEmpty && NameFor(provider) is { } name ? new Principal(name, bindings, ExpiresAt) : null;
+    }
+
+    /// <summary>Why <see cref="PrincipalFor"/> returns null. It does not reveal the provider's mappings.</summary>
+    public string RefusalFor(IdentityProvider provider) => NameFor(provider) is { } name
+        ? $"{name} has no role: no group or rule of identity provider {provider.Name} matches the token (its groups: "
+            + $"{Clean(string.Join(", ", Values(provider.GroupsClaim).DefaultIfEmpty("none")))})"
+        : provider.UserClaim == Email
+            ? "the token has no verified e-mail address: the claim email_verified must be true"
+            : $"the token lacks the claim {provider.UserClaim}, which names the user";
+
+    /// <summary>Makes a provider's text safe for logs and terminals. Different texts stay different.</summary>
+    public static string Clean(string text)
+    {
+        if (text.Length <= MaxTextLength && text.All(IsPrintable))
+            return text;
+        var start = string.Concat(text.Take(MaxTextLength - DigestLength).Select(c => IsPrintable(c) ? c : '?'));
+        return $"{start}~{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..DigestLength]}";
+    }
+
+    private static bool IsPrintable(char c) => char.GetUnicodeCategory(c) is not (UnicodeCategory.Control
+        or UnicodeCategory.Format or UnicodeCategory.Surrogate or UnicodeCategory.LineSeparator
+        or UnicodeCategory.ParagraphSeparator);
+
+    private static JsonElement? Find(JsonElement parent, string path) => parent.ValueKind != JsonValueKind.Object ? null
+        : parent.TryGetProperty(path, out var value) ? value
+        : path.Split('.', 2) is [var first, var rest] && parent.TryGetProperty(first, out value) ? Find(value, rest)
+        : null;
+
+    private static string? TextOf(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.String => value.GetString(),
+        JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False => value.GetRawText(),
+        _ => null,
+    };
+
+    private string? NameFor(IdentityProvider provider) =>
+        Values(provider.UserClaim).ToList() is [{ Length: > 0 } user] ? $"{provider.Name}:{Clean(user)}" : null;
+
+    private bool Matches(ClaimRule rule) => rule.Claims.All(claim => Values(claim.Key).Any(value =>
+        claim.Value is [.. var prefix, '*']
+            ? value.StartsWith(prefix, StringComparison.Ordinal)
+            : value == claim.Value));
+}

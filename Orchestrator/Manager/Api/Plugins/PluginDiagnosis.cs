@@ -1,0 +1,107 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Plugins;
+using Orchestrator.Manager.Api.Doctor;
+
+namespace Orchestrator.Manager.Api.Plugins;
+
+/// <summary>Checks the enabled plugins: on a manager those of all nodes, elsewhere the node's own.</summary>
+internal static class PluginDiagnosis
+{
+    private const string Check = "plugins";
+    private const int MaxNodes = 10;
+
+    public static async Task<IEnumerable<Finding>> RunAsync(
+        ApiContext context, ManagerContext? manager, CancellationToken ct)
+    {
+        var own = (context.Plugins?.Local ?? []).AddRange(manager is null ? context.Plugins?.Supervised ?? [] : []);
+        var findings = own.Select(report => Problem(report, "this node", "it cannot do its work on this node")
+            ?? new Finding(Severity.Ok, Check, $"plugin {report.Name} is running on this node"));
+        if (manager?.State is not { } state)
+            return findings;
+        findings = findings.Concat(OfLackingProviders(state));
+        if (state.PluginsOn(NodeRole.Manager) is not { IsEmpty: false } plugins)
+            return findings;
+        var nodes = state.Nodes.Values.Where(
+            node => (node.IsReady || node.Id == context.Node.Status.NodeId)
+                && plugins.Any(plugin => plugin.RunsOn(node.Spec.Role)));
+        var survey = await PluginSurvey.RunAsync(context, manager, nodes, "", ct);
+        return findings.Concat(plugins.SelectMany(plugin => Of(plugin, survey)));
+    }
+
+    public static ImmutableArray<Finding> Of(PluginRecord plugin, ImmutableArray<NodePlugins> survey)
+    {
+        var nodes = survey.RemoveAll(node => !plugin.RunsOn(node.Node.Spec.Role));
+        PluginManifest[] manifests = [.. nodes.Select(node => node.Of(plugin.Name).Manifest).OfType<PluginManifest>()];
+        ImmutableArray<Finding> findings =
+        [
+            .. nodes.Select(node => Problem(
+                    PluginMapper.StatusOf(plugin, node), $"node {node.Node.Description.Hostname}",
+                    EffectOf(plugin, node.Node.Spec.Role)))
+                .OfType<Finding>().OrderByDescending(finding => finding.Severity).Take(MaxNodes),
+            .. OfManifests(plugin, manifests),
+        ];
+        return findings.IsEmpty
+            ? [new(Severity.Ok, Check, $"plugin {plugin.Name} is running on every ready node that needs it")]
+            : findings;
+    }
+
+    /// <summary>Running tasks keep their values, so nothing else shows this before a task is replaced.</summary>
+    private static IEnumerable<Finding> OfLackingProviders(StateSnapshot state) =>
+        from service in state.Services.Values
+        from secret in DriverSecrets.Of(state, service.Spec.Template)
+        where DriverSecrets.ProviderOf(state, secret.Driver!) is null
+        group secret by secret.Driver!.Name into secrets
+        select new Finding(Severity.Error, Check,
+            $"plugin {secrets.Key} is not enabled as a secret provider, but services use its secrets, such as "
+            + Namespaces.Qualify(secrets.First().Namespace, secrets.First().Name),
+            "new tasks of those services wait, including restarts",
+            $"run swarmnet plugin enable {secrets.Key}, or store the values with swarmnet secret update "
+            + $"{secrets.First().Name} FILE{Namespaces.Flag(secrets.First().Namespace)}");
+
+    private static IEnumerable<Finding> OfManifests(PluginRecord plugin, PluginManifest[] manifests)
+    {
+        if (manifests.Select(manifest => manifest.Version).Distinct().ToArray() is [_, _, ..] versions)
+            yield return new Finding(Severity.Warn, Check,
+                $"plugin {plugin.Name} is installed in different versions: "
+                + string.Join(", ", versions.Take(MaxNodes)),
+                "its behaviour may depend on the node",
+                $"install one version on all nodes; swarmnet plugin inspect --pretty {plugin.Name} lists them");
+        if (manifests is not [var first, ..])
+            yield break;
+        if ((first.Points & ~plugin.Points & ~ExtensionPoints.Discovery) is var added and not ExtensionPoints.None)
+            yield return new Finding(Severity.Warn, Check,
+                $"plugin {plugin.Name} has gained the extension point {string.Join(", ", PluginWords.Of(added))}",
+                "only the extension points from the time of enabling are used",
+                $"run swarmnet plugin enable {plugin.Name}");
+        if (PluginSettings.Undeclared(first, plugin.Settings.Keys) is { } undeclared)
+            yield return new Finding(Severity.Warn, Check, $"plugin {plugin.Name}: {undeclared}",
+                $"version {first.Version} probably ignores the setting",
+                $"remove it with swarmnet plugin set {plugin.Name} --unset KEY");
+    }
+
+    private static string EffectOf(PluginRecord plugin, NodeRole role) =>
+        role != NodeRole.Manager || !plugin.Serves(ExtensionPoints.Admission) ? "it cannot do its work on that node"
+        : plugin.FailsOpen ? "that manager accepts specs without the plugin's review"
+        : "that manager refuses every change that the plugin reviews";
+
+    private static Finding? Problem(PluginReport report, string node, string effect)
+    {
+        var what = $"plugin {report.Name} on {node}";
+        var readLog = $"read the plugin's output on that node: journalctl -u swarmnet -g 'plugin {report.Name}'";
+        return report switch
+        {
+            { Phase: PluginPhase.Running, Error: "" } => null,
+            { Phase: PluginPhase.Running } =>
+                new(Severity.Warn, Check, $"{what}: {report.Error}", "calls to the plugin may fail", readLog),
+            { Phase: PluginPhase.Starting, Error: "" } =>
+                new(Severity.Warn, Check, $"{what} is starting", "calls wait for it until their timeout", readLog),
+            { Phase: PluginPhase.Starting or PluginPhase.Failed } =>
+                new(Severity.Error, Check, $"{what} is failing: {report.Error}", effect, readLog),
+            { Phase: PluginPhase.Unknown } => new(Severity.Warn, Check, $"{what} cannot be checked: {report.Error}",
+                "the plugin may not be running there", "run swarmnet doctor on that node"),
+            _ => new(Severity.Error, Check, $"{what} cannot run: {report.Error}", effect,
+                (report.Phase == PluginPhase.Unsupported ? "upgrade swarmnet" : "install or repair the plugin")
+                + $" on that node, or run swarmnet plugin disable {report.Name}"),
+        };
+    }
+}

@@ -1,0 +1,119 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Webhooks;
+
+namespace Orchestrator.Manager.Api.Plugins;
+
+/// <summary>swarmnet's own plugins. Docker's <c>/plugins</c> routes belong to the engines.</summary>
+internal sealed class PluginEndpoints(ApiContext context)
+{
+    private const string Route = "/swarmnet/v1/plugins";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Route, ListAsync).Requires(Verb.Read, "plugin");
+        routes.MapGet($"{Route}/{{name}}", InspectAsync).Requires(Verb.Read, "plugin");
+        routes.MapPost($"{Route}/{{name}}/enable", EnableAsync).Requires(Verb.Update, "plugin");
+        routes.MapPost($"{Route}/{{name}}/set", SetAsync).Requires(Verb.Update, "plugin");
+        routes.MapPost($"{Route}/{{name}}/disable", DisableAsync).Requires(Verb.Update, "plugin");
+    }
+
+    private async Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var survey = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, "", http.RequestAborted);
+        IReadOnlyList<ClusterPluginDto> plugins =
+        [
+            .. survey.SelectMany(node => node.Reports).Select(report => report.Name)
+                .Union(state.All(StoredKinds.Plugins).Keys).Order(StringComparer.Ordinal)
+                .Select(name => PluginMapper.Write(RecordOf(state, name), survey)),
+        ];
+        await Respond.JsonAsync(http, plugins, PluginJson.Wire.IReadOnlyListClusterPluginDto);
+    }
+
+    private async Task InspectAsync(HttpContext http)
+    {
+        var (manager, name) = (context.RequireManager(http), NameOf(http));
+        var state = manager.State;
+        var survey = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, name, http.RequestAborted);
+        var plugin = PluginMapper.Write(RecordOf(state, name), survey);
+        if (plugin.Nodes.Count == 0 && !state.All(StoredKinds.Plugins).ContainsKey(name))
+            throw ApiException.Missing($"plugin {name} not found");
+        await Respond.JsonAsync(http, plugin, PluginJson.Wire.ClusterPluginDto);
+    }
+
+    private Task EnableAsync(HttpContext http) => UpdateAsync(http, enables: true);
+
+    private Task SetAsync(HttpContext http) => UpdateAsync(http, enables: false);
+
+    private async Task UpdateAsync(HttpContext http, bool enables)
+    {
+        var (manager, name, ct) = (context.RequireManager(http), NameOf(http), http.RequestAborted);
+        var request = await RequestBody.ReadAsync(http, PluginJson.Wire.PluginUpdateDto);
+        ClusterLevel.Require(manager, Formats.Plugins, "plugins");
+        var local = FindLocal(manager.State, name);
+        var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
+        var nodes = manager.State.Nodes.Values.Where(
+            node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
+        var survey = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
+        // New settings may repair a plugin, so only the processes that their restart would lose are a reason to refuse.
+        if (!enables)
+            survey = survey.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);
+        var warnings = PluginWrites.CheckNodes(planned, survey, request.Force);
+        warnings = [.. warnings, .. EventSinkWarning.Of(planned, manager.State)];
+        manager.Audit?.Name = Describe(name, request);
+        await manager.UntilAcceptedAsync(
+            state => PluginWrites.Save(
+                state, PluginWrites.Apply(RecordOf(state, name), local, request, enables), manager.Time.GetUtcNow()),
+            ct);
+        await Respond.JsonAsync(
+            http, new PluginUpdateResponseDto { Warnings = warnings }, PluginJson.Wire.PluginUpdateResponseDto);
+    }
+
+    /// <summary>Needs neither the plugin's files nor its process, so it is the way out of a broken plugin.</summary>
+    private async Task DisableAsync(HttpContext http)
+    {
+        var (manager, name) = (context.RequireManager(http), NameOf(http));
+        if (!manager.State.All(StoredKinds.Plugins).ContainsKey(name))
+            FindLocal(manager.State, name);
+        await manager.UntilAcceptedAsync(
+            state => RecordOf(state, name) is { Enabled: true } record
+                ? PluginWrites.Save(state, record with { Enabled = false }, manager.Time.GetUtcNow())
+                : [],
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    /// <exception cref="ApiException">neither this manager nor the cluster knows the plugin</exception>
+    private PluginReport FindLocal(StateSnapshot state, string name)
+    {
+        var local = context.Plugins?.Inspect(name)[0]
+            ?? new PluginReport { Name = name, Phase = PluginPhase.Missing, Error = "it runs no plugins" };
+        return local.Phase != PluginPhase.Missing || state.All(StoredKinds.Plugins).ContainsKey(name)
+            ? local
+            : throw ApiException.Missing($"plugin {name} is not installed on this manager: {local.Error}");
+    }
+
+    private static PluginRecord RecordOf(StateSnapshot state, string name) =>
+        state.All(StoredKinds.Plugins).GetValueOrDefault(name) ?? new PluginRecord { Name = name };
+
+    private static string NameOf(HttpContext http) => http.RouteText("name") is var name && PluginWords.IsName(name)
+        ? name
+        : throw ApiException.Bad($"\"{name}\" is not a valid plugin name: {PluginWords.NameRule}");
+
+    /// <summary>For the audit log: the names of the changed settings, never their values.</summary>
+    private static string Describe(string name, PluginUpdateDto request) => string.Join(' ', (string[])
+    [
+        name,
+        .. request.Settings?.Keys.Select(key => $"+{key}") ?? [],
+        .. request.Unset?.Select(key => $"-{key}") ?? [],
+        .. request.OnFailure is { } policy ? [$"on-failure={policy}"] : Array.Empty<string>(),
+    ]);
+}

@@ -1,0 +1,66 @@
+using Orchestrator.Contracts;
+using Orchestrator.Core.Plugins;
+
+namespace Orchestrator.Manager.Api.Plugins;
+
+/// <summary>Joins a plugin's record with the nodes' reports. Pure.</summary>
+internal static class PluginMapper
+{
+    public const string Refuse = "refuse";
+    public const string Allow = "allow";
+
+    public static ClusterPluginDto Write(PluginRecord record, ImmutableArray<NodePlugins> survey)
+    {
+        PluginManifest[] manifests = [.. survey.Select(node => node.Of(record.Name).Manifest).OfType<PluginManifest>()];
+        var manifest = manifests.FirstOrDefault();
+        var points = record.Enabled || manifest is null ? record.Points : manifest.Points;
+        var ifEnabled = record with { Enabled = true, Points = points };
+        var declared = manifest?.Settings ?? [];
+        var undeclared = record.Settings.Keys.Except(declared.Select(setting => setting.Name))
+            .Select(name => new PluginSetting { Name = name, Description = "Not declared by the manifest" });
+        return new ClusterPluginDto
+        {
+            Name = record.Name,
+            Version = manifest?.Version ?? "",
+            Author = manifest?.Author ?? "",
+            Description = manifest?.Description ?? "",
+            ExtensionPoints = PluginWords.Of(points),
+            Enabled = record.Enabled,
+            Timeout = record.Timeout.Ticks * TimeSpan.NanosecondsPerTick,
+            OnFailure = record.FailsOpen ? Allow : Refuse,
+            Settings = [.. declared.Concat(undeclared).Select(setting => Write(setting, record, manifests))],
+            Nodes =
+            [
+                .. from node in survey
+                   let isNeeded = ifEnabled.RunsOn(node.Node.Spec.Role)
+                   let report = StatusOf(record, node)
+                   where isNeeded || report.Manifest is not null || report.Phase == PluginPhase.Invalid
+                   select new PluginNodeDto
+                   {
+                       NodeID = node.Node.Id.Value, Hostname = node.Node.Description.Hostname, Needed = isNeeded,
+                       Version = report.Manifest?.Version ?? "", State = PluginWords.Of(report.Phase),
+                       Error = report.Error, Restarts = report.Restarts, Since = report.Since,
+                   },
+            ],
+        };
+    }
+
+    /// <summary>A node that still follows an older record counts as starting, whatever its old process does.</summary>
+    public static PluginReport StatusOf(PluginRecord record, NodePlugins node) =>
+        node.Of(record.Name) is var report && record.RunsOn(node.Node.Spec.Role) && report.Manifest is not null
+        && report.RecordVersion < record.Meta.Version
+            ? new PluginReport { Name = record.Name, Manifest = report.Manifest, Phase = PluginPhase.Starting }
+            : report;
+
+    private static PluginSettingDto Write(PluginSetting setting, PluginRecord record, PluginManifest[] manifests)
+    {
+        var isSecret = record.SecretSettings.Contains(setting.Name)
+            || manifests.Any(manifest => PluginSettings.IsSecret(manifest, record, setting.Name));
+        return new PluginSettingDto
+        {
+            Name = setting.Name, Description = setting.Description, Default = setting.Default,
+            Required = setting.Required, Secret = isSecret, IsSet = record.Settings.ContainsKey(setting.Name),
+            Value = isSecret ? null : record.Settings.GetValueOrDefault(setting.Name),
+        };
+    }
+}

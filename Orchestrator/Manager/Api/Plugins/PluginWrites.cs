@@ -1,0 +1,125 @@
+using System.Text;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Plugins;
+
+namespace Orchestrator.Manager.Api.Plugins;
+
+/// <summary>Validates changes to a plugin's record. Pure. No error quotes the value of a setting.</summary>
+internal static class PluginWrites
+{
+    private const int MaxSettingsBytes = 64 * 1024;
+    private const int MaxNamedNodes = 5;
+
+    private static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(20);
+
+    /// <param name="local">the report of the manager that handles the request</param>
+    /// <exception cref="ApiException">the request is invalid, or the plugin could not run with the result</exception>
+    public static PluginRecord Apply(PluginRecord old, PluginReport local, PluginUpdateDto request, bool enables)
+    {
+        var values = request.Settings ?? StringMap.Empty;
+        var next = enables ? old with { Enabled = true, Points = PointsOf(local) } : old;
+        if (values.Count > 0 && PluginSettings.Undeclared(ManifestOf(local), values.Keys) is { } undeclared)
+            throw ApiException.Bad($"plugin {old.Name}: {undeclared}");
+        if (values.FirstOrDefault(pair => pair.Value is null).Key is { } empty)
+            throw ApiException.Bad($"Settings: the value of \"{empty}\" must be a string");
+        var unset = request.Unset ?? [];
+        foreach (var name in unset)
+            if (name is null || values.ContainsKey(name))
+                throw ApiException.Bad($"setting \"{name}\" cannot be both set and unset");
+            else if (!old.Settings.ContainsKey(name) && local.Manifest?.Settings.Any(one => one.Name == name) != true)
+                throw ApiException.Bad($"plugin {old.Name} has no setting \"{name}\"");
+        var settings = old.Settings.RemoveRange(unset).SetItems(values);
+        if (settings.Sum(pair => Encoding.UTF8.GetByteCount(pair.Key + pair.Value)) > MaxSettingsBytes)
+            throw ApiException.Bad($"the settings of a plugin are limited to {MaxSettingsBytes / 1024} KiB in total");
+        next = next with
+        {
+            Settings = settings,
+            SecretSettings = [.. settings.Keys.Where(name => PluginSettings.IsSecret(local.Manifest, old, name))],
+            Timeout = request.Timeout is { } nanoseconds ? TimeoutOf(nanoseconds) : old.Timeout,
+            FailsOpen = request.OnFailure is { } word ? FailsOpen(word, local.Manifest?.Points, old) : old.FailsOpen,
+        };
+        // Only a new conflict is refused: the failure policy of a broken plugin must stay changeable.
+        if (next.Enabled && local.Manifest is { } manifest && PluginSettings.Conflict(manifest, next) is { } conflict
+            && (enables || PluginSettings.Conflict(manifest, old) is null))
+            throw ApiException.Bad($"plugin {old.Name}: {conflict}");
+        return next;
+    }
+
+    /// <summary>Such a request is the way around a broken admission plugin, so no node's state prevents it.</summary>
+    public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
+        { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
+
+    /// <summary>The extension points that enabling would use.</summary>
+    private static ExtensionPoints PointsOf(PluginReport local) =>
+        (ManifestOf(local).Points & ~ExtensionPoints.Discovery) is var points and not ExtensionPoints.None
+            ? points
+            : throw ApiException.Bad($"plugin {local.Name} is a discovery plugin: name it in the daemon's discovery "
+                + "setting instead of enabling it");
+
+    /// <returns>warnings about the nodes on which the plugin will not run, or may not</returns>
+    /// <exception cref="ApiException">a node that needs the plugin cannot run it, and that is not forced</exception>
+    public static ImmutableArray<string> CheckNodes(PluginRecord next, ImmutableArray<NodePlugins> survey, bool force)
+    {
+        var problems = (
+            from node in survey
+            where next.RunsOn(node.Node.Spec.Role)
+            let report = node.Of(next.Name)
+            let problem = report.FileError.Length > 0 ? report.FileError
+                : report.Manifest is { } manifest ? PluginSettings.Conflict(manifest, next)
+                : report.Error
+            where problem is not null
+            select (Text: $"{node.Node.Description.Hostname}: {problem}", report.Phase))
+            .ToLookup(found => found.Phase == PluginPhase.Unknown, found => found.Text);
+        var (unfit, unknown) = (Summary([.. problems[false]]), Summary([.. problems[true]]));
+        if (unfit is not null && !force)
+            throw ApiException.Conflict(
+                $"plugin {next.Name} cannot run on {unfit}. Fix that, or enable the plugin anyway with --force");
+        string?[] warnings =
+        [
+            unfit is null ? null : $"plugin {next.Name} cannot run on {unfit}",
+            unknown is null ? null : $"plugin {next.Name} could not be checked on {unknown}",
+        ];
+        return [.. warnings.OfType<string>()];
+    }
+
+    /// <summary>A disabled plugin without settings needs no record.</summary>
+    public static IEnumerable<Change> Save(StateSnapshot state, PluginRecord next, DateTimeOffset now)
+    {
+        var isDefault = next is { Enabled: false, FailsOpen: false, Settings.IsEmpty: true }
+            && next.Timeout == PluginRecord.DefaultTimeout;
+        var plugins = state.All(StoredKinds.Plugins);
+        if (plugins.GetValueOrDefault(next.Name) is { } old)
+            return [isDefault ? Change.Delete(old) : Change.Update(next with { Meta = old.Meta.Touched(now) })];
+        return isDefault ? []
+            : plugins.Count < PluginDirectory.MaxPlugins ? [Change.Create(next with { Meta = ObjectMeta.New(now) })]
+            : throw ApiException.Conflict($"a cluster can configure up to {PluginDirectory.MaxPlugins} plugins");
+    }
+
+    private static string? Summary(string[] nodes) => nodes.Length == 0
+        ? null
+        : $"{nodes.Length} {(nodes.Length == 1 ? "node" : "nodes")} ({string.Join("; ", nodes.Take(MaxNamedNodes))}"
+            + (nodes.Length > MaxNamedNodes ? "; …)" : ")");
+
+    private static PluginManifest ManifestOf(PluginReport local) => local.Manifest ?? throw (
+        local.Phase == PluginPhase.Missing
+            ? ApiException.Missing($"plugin {local.Name} is not installed on this manager: {local.Error}")
+            : ApiException.Conflict($"plugin {local.Name} cannot be used on this manager: {local.Error}"));
+
+    private static TimeSpan TimeoutOf(long nanoseconds) =>
+        TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick) is var time && time >= MinTimeout
+        && time <= MaxTimeout
+            ? time
+            : throw ApiException.Bad(
+                $"the timeout must be from {MinTimeout.TotalMilliseconds:0}ms to {MaxTimeout.TotalSeconds:0}s");
+
+    private static bool FailsOpen(string word, ExtensionPoints? declared, PluginRecord old) => word switch
+    {
+        PluginMapper.Refuse => false,
+        PluginMapper.Allow when (old.Points | (declared ?? old.Points)).HasFlag(ExtensionPoints.Admission) => true,
+        PluginMapper.Allow => throw ApiException.Bad("the failure policy applies only to admission plugins, and "
+            + $"{old.Name} is not one"),
+        _ => throw ApiException.Bad($"OnFailure: unknown value '{word}': use refuse or allow"),
+    };
+}

@@ -1,0 +1,32 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Engines;
+
+namespace Orchestrator.Manager.Api.Plugins.Reviews;
+
+/// <summary>Admission for containers of the Docker API, which are not created through a transaction.</summary>
+internal static class ContainerReviews
+{
+    /// <param name="oldSpec">for an update: the present host settings</param>
+    /// <returns>the body to send to the engine, and the warnings</returns>
+    /// <inheritdoc cref="PluginReviews.RunAsync"/>
+    public static async Task<(JsonObject Body, IReadOnlyList<string> Warnings)> RunAsync(
+        HttpContext http, ManagerContext manager, string name, JsonObject body, JsonNode? oldSpec = null)
+    {
+        Texts.Plain("name", name);
+        body = ContainerFieldNames.Normalize(body, isCreation: oldSpec is null);
+        var spec = oldSpec is null ? body : new JsonObject { ["HostConfig"] = body.DeepClone() };
+        var reviews = new PluginReviews(manager);
+        await reviews.RunAsync(
+            [new SpecReview("container", Namespaces.Default, name.TrimStart('/'), spec, oldSpec)], http.RequestAborted);
+        return (body, reviews.Warnings);
+    }
+
+    public static JsonNode WithWarnings(JsonNode response, IReadOnlyList<string> warnings)
+    {
+        if (warnings.Count > 0 && response is JsonObject fields)
+            fields.Set("Warnings", fields.Texts("Warnings").Concat(warnings).ToJson());
+        return response;
+    }
+}

@@ -1,0 +1,68 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Autoscaling;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Plugins.Reviews;
+
+/// <summary>
+/// Reviews a service of a stack before anything is sent. Unlike the other previews, it accepts a spec whose networks,
+/// secrets, configs or namespace do not exist yet.
+/// </summary>
+internal static class ReviewEndpoint
+{
+    public static void Map(IEndpointRouteBuilder routes, ApiContext context) => routes
+        .MapPost("/swarmnet/v1/admission/review", http => ReviewAsync(http, context.RequireManager(http)))
+        .OnlyReads().Requires(Verb.Plan, "service");
+
+    /// <summary>For the other previews: a client that uses this route sends them incomplete specs.</summary>
+    /// <inheritdoc cref="PluginReviews.PreviewAsync"/>
+    public static async Task<IReadOnlyList<string>> UnlessSkippedAsync(
+        HttpContext http, ManagerContext manager, IEnumerable<Change> changes) => http.Flag("skipAdmission")
+        ? []
+        : await PluginReviews.PreviewAsync(manager, changes, http.RequestAborted);
+
+    private static async Task ReviewAsync(HttpContext http, ManagerContext manager)
+    {
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        var reviews = new PluginReviews(manager, isDryRun: true);
+        var isEnabled = PluginReviews.AreEnabled(manager.State);
+        if (isEnabled && ReviewOf(manager, body, http.Argument("newNamespace")) is { } review)
+            await reviews.RunAsync([review], http.RequestAborted);
+        await Respond.JsonAsync(
+            http, new AdmissionReviewDto { Enabled = isEnabled, Warnings = reviews.Warnings },
+            ExtensionJson.Wire.AdmissionReviewDto);
+    }
+
+    /// <summary>Completes the spec as a write would.</summary>
+    private static SpecReview? ReviewOf(ManagerContext manager, ServiceSpecDto body, string newNamespace)
+    {
+        var (state, isNew) = (manager.State, newNamespace.Length > 0);
+        if (isNew)
+        {
+            manager.Require(new Permission(Verb.Create, "namespace"), "it is needed for newNamespace");
+            if (!Namespaces.IsValid(newNamespace))
+                throw ApiException.Bad("newNamespace: not a valid namespace name");
+        }
+        var old = isNew ? null : state.ServiceNamed(body.Name ?? "");
+        if (old is not null)
+        {
+            KeptDetails.Keep(body, old.Spec);
+            AutoscaleRequests.KeepCount(body, state, old);
+        }
+        var spec = ServiceSpecMapper.Read(body) with
+        {
+            Namespace = isNew ? Namespaces.ToStored(newNamespace) : manager.Namespace,
+        };
+        Texts.Plain("Name", spec.Name);
+        return SpecReview.OfService(
+            state, old?.Spec, AutoscaledReplicas.ToStore(state, old, ImageCatalog.Pin(state, spec, old?.Spec)));
+    }
+}

@@ -1,0 +1,170 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Quotas;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Queues;
+
+namespace Orchestrator.Manager.Api.Quotas;
+
+/// <summary>Namespaces, with their quotas and queue settings.</summary>
+internal sealed class NamespaceEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/namespaces";
+    private const int MaxNamespaces = 1000;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Path, ListAsync).Requires(Verb.Read, "namespace");
+        routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "namespace");
+        routes.MapPost($"{Path}/{{name}}/update", UpdateAsync).Requires(Verb.Update, "namespace");
+        routes.MapDelete($"{Path}/{{name}}", RemoveAsync).Requires(Verb.Delete, "namespace");
+        new QueueEndpoints(context).Map(routes);
+    }
+
+    /// <summary>Only those in which the caller has a role. The request's own namespace need not exist.</summary>
+    private Task ListAsync(HttpContext http)
+    {
+        var state = (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)).Store.Current;
+        var (caller, rows) = (Caller.Of(http), state.All(StoredKinds.Namespaces));
+        IReadOnlyList<NamespaceDto> list =
+        [
+            .. rows.Keys.Prepend(Namespaces.Default).Distinct()
+                .Where(caller.HasRoleIn)
+                .Select(name => rows.GetValueOrDefault(name) ?? new() { Name = name })
+                .Select(row => Write(row, QuotaUsage.Of(state, row.Name))),
+        ];
+        return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListNamespaceDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
+        if (!Namespaces.IsValid(request.Name))
+            throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
+        var row = Changed(manager, New(manager, request.Name), request);
+        await manager.UntilAcceptedAsync(
+            state => row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name)
+                ? throw ApiException.Conflict($"namespace {row.Name} already exists")
+                : state.All(StoredKinds.Namespaces).Count >= MaxNamespaces
+                    ? throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached")
+                    : Checked(state, Change.Create(row), request),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status201Created);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
+        if (request.Name.Length > 0 && request.Name != name)
+            throw ApiException.Bad("Name: a namespace cannot be renamed");
+        await manager.UntilAcceptedAsync(
+            state => name == Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name)
+                ? Checked(state, Change.Create(Changed(manager, New(manager, name), request)), request)
+                : Checked(state, Change.Update(Changed(manager, Find(state, name), request)), request),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var name = http.RouteText("name");
+        if (name == Namespaces.Default)
+            throw ApiException.Bad("the namespace default cannot be removed");
+        await context.RequireManager(http).UntilAcceptedAsync(state =>
+        {
+            Dependents.RequireNone(state, Claim.OnNamespace(name), $"namespace {name}");
+            var row = Find(state, name);
+            RequireNoLeftovers(state.In(name), name);
+            return [Change.Delete(row)];
+        }, http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    /// <summary>These hold no claim, but a new namespace of the same name would inherit them.</summary>
+    private static void RequireNoLeftovers(StateSnapshot view, string name)
+    {
+        if (view.Revisions.Values.FirstOrDefault() is { } revision)
+            throw ApiException.Conflict(
+                $"namespace {name} still has tasks or revisions of the removed service {revision.Spec.Name}: try "
+                + "again when its tasks have stopped; if their node is down, bring it back or remove it",
+                ErrorCodes.InUse);
+        foreach (var node in view.Nodes.Values)
+            foreach (var volume in node.Description.Volumes?.Volumes ?? [])
+                if (EngineNames.NamespaceOf(volume.Name) == name)
+                    throw ApiException.Conflict(
+                        $"namespace {name} still has a volume on node {node.Description.Hostname}: run docker volume "
+                        + $"rm {volume.Name} there, or remove the node", ErrorCodes.InUse);
+    }
+
+    private static ClusterNamespace New(ManagerContext manager, string name) =>
+        new() { Name = name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
+
+    private static ClusterNamespace Find(StateSnapshot state, string name) =>
+        state.All(StoredKinds.Namespaces).GetValueOrDefault(name)
+        ?? throw ApiException.Missing($"namespace {name} not found");
+
+    private static ClusterNamespace Changed(ManagerContext manager, ClusterNamespace row, NamespaceDto request)
+    {
+        var quota = request.Quota;
+        var queue = request.Queue is null ? row.Queue : QueueMapper.Apply(row.Queue, request.Queue);
+        if (queue is not null)
+            ClusterLevel.Require(manager, Formats.Usage, "queues");
+        return row with
+        {
+            Meta = row.Meta.Touched(manager.Time.GetUtcNow()),
+            Quota = new Quota
+            {
+                NanoCpus = Limit("NanoCPUs", quota?.NanoCpus, row.Quota.NanoCpus),
+                MemoryBytes = Limit("MemoryBytes", quota?.MemoryBytes, row.Quota.MemoryBytes),
+                Tasks = Limit("Tasks", quota?.Tasks, row.Quota.Tasks),
+                Ports = Limit("Ports", quota?.Ports, row.Quota.Ports),
+            },
+            Queue = queue,
+        };
+    }
+
+    /// <summary>Guarantees are checked against the other rows, so the change holds only while those do.</summary>
+    private static Change[] Checked(StateSnapshot state, Change change, NamespaceDto request)
+    {
+        if (request.Queue?.Guarantees is not { Count: > 0 })
+            return [change];
+        QueueMapper.RequireCapacity(state, (ClusterNamespace)change.Value!);
+        return
+        [
+            change,
+            .. state.All(StoredKinds.Namespaces).Values.Where(row => row.Name != change.Key).Select(Change.Require),
+        ];
+    }
+
+    private static long? Limit(string field, long? requested, long? stored) => requested switch
+    {
+        null => stored,
+        -1 => null,
+        >= 0 => requested,
+        _ => throw ApiException.Bad($"Quota.{field} must not be negative, except -1 for no limit"),
+    };
+
+    private static NamespaceDto Write(ClusterNamespace row, QuotaUsage used) => new()
+    {
+        Name = row.Name,
+        Quota = new()
+        {
+            NanoCpus = row.Quota.NanoCpus, MemoryBytes = row.Quota.MemoryBytes, Tasks = row.Quota.Tasks,
+            Ports = row.Quota.Ports,
+        },
+        Queue = row.Queue is null ? null : QueueMapper.Write(row.Queue),
+        Used = new()
+        {
+            NanoCpus = long.CreateSaturating(used.NanoCpus), MemoryBytes = long.CreateSaturating(used.MemoryBytes),
+            Tasks = long.CreateSaturating(used.Tasks), Ports = long.CreateSaturating(used.Ports),
+        },
+    };
+}

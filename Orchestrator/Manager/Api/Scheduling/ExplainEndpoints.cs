@@ -1,0 +1,102 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Autoscaling;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Api.Gateway;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Plugins.Reviews;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Scheduling;
+
+/// <summary>Why tasks go where they go, or nowhere. Nothing is written, and every node is looked at.</summary>
+internal sealed class ExplainEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/explain/services/{id}", ExplainServiceAsync).Requires(Verb.Read, "service");
+        routes.MapGet("/swarmnet/v1/explain/tasks/{id}", ExplainTaskAsync).Requires(Verb.Read, "task");
+        routes.MapGet("/swarmnet/v1/explain/nodes/{id}", ExplainNodeAsync).Requires(Verb.Read, "node");
+        routes.MapPost("/swarmnet/v1/explain/services", PlanServiceAsync).OnlyReads().Requires(Verb.Plan, "service");
+    }
+
+    private DateTimeOffset Now => context.Time.GetUtcNow();
+
+    /// <summary>What waits of its newest template, else of an older one, else what would come next.</summary>
+    private async Task ExplainServiceAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var service = Lookups.Service(state, http.RouteText("id"));
+        WaitingTasks[] all = [.. WaitingTasks.Of(state, service.Id)];
+        var waiting = all.FirstOrDefault(tasks => tasks.Revision.Number == service.TemplateRevision)
+            ?? all.FirstOrDefault();
+        var revision = waiting?.Revision ?? state.Revision(service.Id, service.TemplateRevision)
+            ?? throw ApiException.Missing($"service {service.Id} has no revision {service.TemplateRevision}");
+        var usage = await UsagePlacement.ReadAsync(manager, [service.Spec], http.RequestAborted);
+        var explanation = ExplainMapper.Write(
+            state, service, waiting, new Explainer(state, Now, usage).Explain(revision),
+            FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
+        var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
+        explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];
+        explanation.Autoscaling = await AutoscalingExplanation.ReadAsync(manager, state, service, http.RequestAborted);
+        await Respond.JsonAsync(http, explanation, WireJson.Default.ServiceExplanationDto);
+    }
+
+    private static ServiceTask[] UnreadyTasks(StateSnapshot state, Service service) =>
+    [
+        .. state.TasksOf(service.Id).Values.Where(task => task is
+        {
+            Desired: TaskState.Running, Status: { State: TaskState.Starting or TaskState.Running, Error.Length: > 0 },
+        }).OrderBy(task => task.Slot),
+    ];
+
+    private async Task ExplainTaskAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var task = Lookups.Task(state, http.RouteText("id"));
+        var revision = state.Revision(task.ServiceId, task.Revision);
+        var usage = await UsagePlacement.ReadAsync(
+            manager, state.Service(task.ServiceId) is { } service ? [service.Spec] : [], http.RequestAborted);
+        var next = state.IsUnplaced(task) && revision is not null
+            ? new Explainer(state, Now, usage).Explain(revision, task)
+            : null;
+        await Respond.JsonAsync(
+            http,
+            ExplainMapper.Write(
+                state, task, Explainer.VerdictOf(state, task, Now, usage), next, FailingSlot.Of(state, task, Now)),
+            WireJson.Default.TaskExplanationDto);
+    }
+
+    private async Task ExplainNodeAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var node = Lookups.Node(state, http.RouteText("id"));
+        var usage = await UsagePlacement.ReadAsync(
+            manager, state.Services.Values.Select(service => service.Spec), http.RequestAborted);
+        await Respond.JsonAsync(
+            http, ExplainMapper.Write(NodeExplanation.Of(state, node, Now, usage)),
+            WireJson.Default.NodeExplanationDto);
+    }
+
+    private async Task PlanServiceAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
+        var (plan, changes) = ServiceWrites.Plan(
+            manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
+        var warnings = PluginReviews.Join(
+            SpecWarnings.Of(spec, manager.State), await ReviewEndpoint.UnlessSkippedAsync(http, manager, changes));
+        await Respond.JsonAsync(http, ExplainMapper.Write(plan, warnings), WireJson.Default.PlacementPlanDto);
+    }
+}

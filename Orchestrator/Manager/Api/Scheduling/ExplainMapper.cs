@@ -1,0 +1,184 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Scheduling;
+
+internal static class ExplainMapper
+{
+    private const int MostFailing = 5;
+
+    public static ServiceExplanationDto Write(
+        StateSnapshot state, Service service, WaitingTasks? waiting, Explanation next,
+        IReadOnlyList<FailingSlot> failing, IReadOnlyList<ServiceTask> unready) => new()
+    {
+        ServiceId = service.Id.Value,
+        Name = service.Spec.Name,
+        Waiting = waiting?.Count ?? 0,
+        WaitingSince = waiting?.Since,
+        Err = waiting is null ? null : Wire.OrNull(waiting.Reason),
+        Next = Write(next),
+        Failing = Wire.ListOrNull([.. failing.Take(MostFailing)], slot => Write(state, slot)),
+        FailingTasks = failing.Count,
+        Unready = Wire.ListOrNull(
+            [.. unready.Take(MostFailing)],
+            task => new UnreadyTaskDto { Name = state.NameOf(task), Err = task.Status.Error }),
+        UnreadyTasks = unready.Count,
+        Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MostRefusals)], closed =>
+            new ClosedPortsDto
+            {
+                NodeId = closed.Node.Id.Value, Name = NameOf(closed.Node), Why = closed.Why,
+            }),
+    };
+
+    public static TaskExplanationDto Write(
+        StateSnapshot state, ServiceTask task, NodeVerdict? verdict, Explanation? next, FailingSlot? failing) => new()
+    {
+        TaskId = task.Id.Value,
+        Name = state.NameOf(task),
+        State = task.Status.State.Word(),
+        DesiredState = Restarts.DesiredOf(state, task).Word(),
+        Since = task.Status.Timestamp,
+        Err = Wire.OrNull(task.Status.Error),
+        Node = verdict is null ? null : Write(verdict),
+        Next = next is null ? null : Write(next),
+        Failing = failing is null ? null : Write(state, failing),
+    };
+
+    private static FailingTaskDto Write(StateSnapshot state, FailingSlot slot) => new()
+    {
+        TaskId = slot.Failed?.Id.Value,
+        Name = state.NameOf(slot.Newest),
+        State = slot.Newest.Status.State.Word(),
+        Times = slot.Times,
+        Since = slot.Failed?.Status.Timestamp,
+        Node = slot.Failed?.NodeId is { } id ? state.Node(id) is { } node ? NameOf(node) : id.Value : null,
+        Err = Wire.OrNull(slot.Failed?.Status.Error ?? ""),
+        Again = slot.Again,
+    };
+
+    public static NodeExplanationDto Write(NodeExplanation explanation)
+    {
+        var (node, usage) = (explanation.Node, explanation.Usage);
+        return new()
+        {
+            NodeId = node.Id.Value,
+            Name = NameOf(node),
+            State = node.Status.State.Word(),
+            Availability = node.Spec.Availability.Word(),
+            Tasks = usage.Tasks,
+            Reserved = ResourceMapper.Write(new NodeResources
+            {
+                NanoCpus = usage.NanoCpus,
+                MemoryBytes = usage.MemoryBytes,
+                Generic =
+                [
+                    .. usage.Generic.Select(kind => new GenericResource { Kind = kind.Key, Count = kind.Value }),
+                ],
+            }),
+            Capacity = ResourceMapper.Write(explanation.Capacity),
+            Networks = new()
+            {
+                Err = ClosedPorts.ProblemOf(node),
+                Encrypts = node.Description.Networking is { PublicKey.Length: > 0 },
+                ClosedPorts = Wire.ListOrNull(node.Description.Networking?.TakenPorts ?? [], port => port),
+            },
+            Waiting = [.. explanation.Waiting.Select(Write)],
+            LeftOut = explanation.LeftOut,
+        };
+    }
+
+    public static PlacementPlanDto Write(PlacementPlan plan, IReadOnlyList<string>? warnings) => new()
+    {
+        Tasks = plan.Tasks,
+        Placed = plan.Placed,
+        Nodes = [.. plan.Nodes.Select(node => new PlannedNodeDto
+        {
+            NodeId = node.Node.Id.Value, Name = NameOf(node.Node), Tasks = node.Tasks,
+        })],
+        Next = Write(plan.Explanation),
+        PushedOut = Wire.ListOrNull(plan.PushedOut, made => new PushedOutDto
+        {
+            NodeId = made.Node.Id.Value, Name = NameOf(made.Node), Tasks = made.Tasks,
+        }),
+        Warnings = warnings,
+    };
+
+    private static PlacementDecisionDto Write(Explanation explanation) => new()
+    {
+        Strategy = ApiWords.Of(explanation.Strategy),
+        SpreadOver = Wire.ListOrNull(explanation.SpreadOver, key => key),
+        TaskUsage = explanation.TaskUsage is not { } used ? null : new()
+        {
+            Cpus = used.Cpu,
+            MemoryBytes = (long)used.Memory,
+            NetworkBytesPerSecond = (long)Math.Max(used.NetworkIn, used.NetworkOut),
+        },
+        Nodes = explanation.Nodes,
+        Fitting = explanation.Fitting,
+        Alike = explanation.Alike,
+        Best = [.. explanation.Best.Select(Write)],
+        Refusals = [.. explanation.Refusals.Select(Write)],
+        LeftOut = explanation.Nodes - explanation.Best.Length
+            - explanation.Refusals.Sum(refusals => refusals.Shown.Length),
+        Reason = Wire.OrNull(explanation.Reason),
+    };
+
+    private static WaitingServiceDto Write(WaitingVerdict waiting) => new()
+    {
+        ServiceId = waiting.Tasks.Revision.ServiceId.Value,
+        Name = waiting.Tasks.Revision.Spec.Name,
+        Tasks = waiting.Tasks.Count,
+        Since = waiting.Tasks.Since,
+        Verdict = Write(waiting.Verdict),
+    };
+
+    private static FilterRefusalsDto Write(FilterRefusals refusals) => new()
+    {
+        Filter = refusals.Filter,
+        Nodes = refusals.Nodes,
+        Summary = refusals.Summary,
+        Wakes = refusals.Wakes,
+        Shown = [.. refusals.Shown.Select(Write)],
+    };
+
+    private static NodeVerdictDto Write(NodeVerdict verdict)
+    {
+        var dto = new NodeVerdictDto { NodeId = verdict.Node.Id.Value, Name = NameOf(verdict.Node) };
+        return verdict switch
+        {
+            FittingNode fits => dto with { Fits = true, Score = Write(fits.Score) },
+            RefusingNode refuses => dto with
+            {
+                Filter = refuses.Filter, Detail = refuses.Detail, Remedy = refuses.Remedy,
+            },
+            _ => throw new InvariantException($"unknown verdict: {verdict}"),
+        };
+    }
+
+    private static NodeScoreDto Write(NodeScore score) => new()
+    {
+        Failures = score.Failures,
+        UnmetWishes = score.UnmetWishes,
+        TasksInBranches = Wire.ListOrNull(score.TasksInBranches, tasks => tasks),
+        TasksOfService = score.TasksOfService,
+        ReservedPercent = score.ReservedPercent,
+        Load = score.Load is not { } load ? null : new()
+        {
+            Percent = load.Percent,
+            CpuPercent = load.CpuPercent,
+            MemoryPercent = load.MemoryPercent,
+            NetworkPercent = load.NetworkPercent,
+            Replicas = load.Replicas,
+            Weight = load.Weight,
+            Estimated = load.IsEstimate,
+        },
+        Tasks = score.Tasks,
+    };
+
+    private static string NameOf(Node node) => RefusalDetails.NameOf(node);
+}

@@ -1,0 +1,39 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+/// <summary>Secrets, or configs: what differs between them.</summary>
+internal sealed record FileKind
+{
+    public static FileKind Secret { get; } = new()
+    {
+        Name = "secret",
+        Bytes = TaskFileSpecDto.SecretBytes,
+        New = (id, name) => new Secret { Id = id, Name = name },
+        Find = Lookups.Secret,
+        All = state => state.Secrets.Values,
+    };
+
+    public static FileKind Config { get; } = new()
+    {
+        Name = "config",
+        Bytes = TaskFileSpecDto.ConfigBytes,
+        New = (id, name) => new Config { Id = id, Name = name },
+        Find = Lookups.Config,
+        All = state => state.Configs.Values,
+    };
+
+    public required string Name { get; init; }
+
+    /// <summary>The data of each has fewer.</summary>
+    public required int Bytes { get; init; }
+
+    public required Func<FileId, string, TaskFile> New { get; init; }
+
+    /// <summary>By what a user names it.</summary>
+    public required Func<StateSnapshot, string, TaskFile> Find { get; init; }
+
+    public required Func<StateSnapshot, IEnumerable<TaskFile>> All { get; init; }
+}

@@ -1,0 +1,44 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+/// <summary>Versions of secrets, or of configs: docker's clients do not know them, and see the newest only.</summary>
+internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        var path = $"/{kind.Name}s/{{id}}";
+        routes.MapGet($"{path}/versions", ListAsync).Requires(Verb.Read, kind.Name);
+        routes.MapPost($"{path}/versions", AddAsync).Requires(Verb.Update, kind.Name);
+        routes.MapPost($"{path}/rollback", RollBackAsync).Requires(Verb.Rollback, kind.Name);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        var file = kind.Find(state, http.RouteText("id"));
+        return Respond.JsonAsync(
+            http, TaskFileMapper.WriteVersions(state, file), WireJson.Default.IReadOnlyListFileVersionDto);
+    }
+
+    private async Task AddAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
+        await AnswerAsync(http, await FileVersionWrites.AddAsync(
+            manager, kind, http.RouteText("id"), present => TaskFileMapper.ReadNext(kind, present, sent),
+            http.RequestAborted));
+    }
+
+    private async Task RollBackAsync(HttpContext http) => await AnswerAsync(http, await FileVersionWrites.RollBackAsync(
+        context.RequireManager(http), kind, http.RouteText("id"), http.Number("to", "version"), http.RequestAborted));
+
+    private static Task AnswerAsync(HttpContext http, (FileId Id, bool IsNew) newest) => Respond.JsonAsync(
+        http, newest.IsNew ? StatusCodes.Status201Created : StatusCodes.Status200OK,
+        new TaskFileCreateResponseDto { Id = newest.Id.Value }, WireJson.Default.TaskFileCreateResponseDto);
+}

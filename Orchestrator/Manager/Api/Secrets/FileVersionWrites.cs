@@ -1,0 +1,85 @@
+using System.Security.Cryptography;
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+/// <summary>Gives secrets and configs other data under their name.</summary>
+internal static class FileVersionWrites
+{
+    /// <param name="next">what is wanted, made from the version that has the name now</param>
+    /// <returns>the version that has the name then: not a new one when the content is what is wanted</returns>
+    public static Task<(FileId Id, bool IsNew)> AddAsync(
+        ManagerContext manager, FileKind kind, string name, Func<TaskFile, TaskFile> next, CancellationToken ct) =>
+        PutAsync(manager, kind, name, versions => next(versions[0]), ct);
+
+    /// <param name="number">of the version whose data is wanted again; null: of the one before the newest</param>
+    /// <inheritdoc cref="AddAsync"/>
+    public static Task<(FileId Id, bool IsNew)> RollBackAsync(
+        ManagerContext manager, FileKind kind, string name, ulong? number, CancellationToken ct) =>
+        PutAsync(manager, kind, name, versions =>
+        {
+            var before = Find(kind, versions, number);
+            var labels = versions[0].Labels;
+            return versions[0] with
+            {
+                Data = before.Data,
+                IsTemplate = before.IsTemplate,
+                Driver = before.Driver,
+                Labels = before is { Data.IsEmpty: true, Driver: null }
+                    ? labels.SetItem(FileLabels.AllowEmpty, "true")
+                    : labels,
+            };
+        }, ct);
+
+    private static TaskFile Find(FileKind kind, TaskFile[] versions, ulong? number)
+    {
+        var name = versions[0].Name;
+        if (number is not { } asked)
+            return versions.ElementAtOrDefault(1)
+                ?? throw ApiException.Bad($"{kind.Name} {name} has no previous version");
+        return versions.FirstOrDefault(file => file.Number == asked) ?? throw ApiException.Missing(
+            $"{kind.Name} {name} has no stored version {asked}: see swarmnet {kind.Name} history {name}");
+    }
+
+    /// <param name="wantedOf">from all versions, newest first</param>
+    private static async Task<(FileId Id, bool IsNew)> PutAsync(
+        ManagerContext manager, FileKind kind, string name, Func<TaskFile[], TaskFile> wantedOf, CancellationToken ct)
+    {
+        var id = FileId.From(manager.Ids.Next());
+        var newest = id;
+        await manager.UntilAcceptedAsync(state =>
+        {
+            TaskFile[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
+            var (present, now) = (versions[0], manager.Time.GetUtcNow());
+            var wanted = wantedOf(versions);
+            TaskFileValidator.Check(kind, wanted);
+            TaskFileWrites.RequireFields(manager, wanted);
+            if (HasContentOf(present, wanted))
+            {
+                newest = present.Id;
+                return TaskFileWrites.Relabelled(present, wanted.Labels, now);
+            }
+            if (wanted.Driver is not null)
+                TaskFileWrites.RequireNoBackup(new InUse(state), present);
+            if (wanted is Secret secret && DomainSecrets.UsersOf(state, secret).Any()
+                && (DomainSecrets.RotationProblem(state, secret) ?? OwnCertificates.RotationProblem(
+                    state, secret with { Id = id }, now)) is { } problem)
+                throw ApiException.Bad(problem);
+            newest = id;
+            return FileVersions.Succession(state, present, wanted with { Id = id }, now);
+        }, ct);
+        return (newest, newest == id);
+    }
+
+    /// <summary>
+    /// How long the comparison takes tells nothing of the data. A plugin's value is unknown, so it always differs.
+    /// </summary>
+    private static bool HasContentOf(TaskFile present, TaskFile wanted) => present.IsTemplate == wanted.IsTemplate
+        && present.Driver is null && wanted.Driver is null
+        && CryptographicOperations.FixedTimeEquals(present.Data.Span, wanted.Data.Span);
+}

@@ -1,0 +1,23 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+internal static class TaskFileList
+{
+    /// <summary>Of each name the one that has it now.</summary>
+    public static IEnumerable<TaskFile> Find(FileKind kind, StateSnapshot state, HttpContext http)
+    {
+        var filters = ListFilters.Of(http, "id", "name", "names", "label");
+        return kind.All(state).Where(file =>
+            !file.IsReplaced && IsNamed(file, filters) && filters.Labels("label", file.Labels));
+    }
+
+    /// <summary>Unlike other objects these are found by their id or their name, when both are asked for.</summary>
+    private static bool IsNamed(TaskFile file, ListFilters filters) =>
+        filters["id"].Count + filters["name"].Count + filters["names"].Count == 0
+        || filters["id"].Any(id => file.Id.Value.StartsWith(id, StringComparison.Ordinal))
+        || filters["name"].Any(name => file.Name.StartsWith(name, StringComparison.Ordinal))
+        || filters["names"].Contains(file.Name);
+}

@@ -1,0 +1,121 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+internal static class TaskFileMapper
+{
+    /// <summary>The templates of Go, which is all that there is.</summary>
+    private const string Templates = "golang";
+
+    /// <exception cref="ApiException">something that is not available</exception>
+    public static TaskFile Read(FileKind kind, FileId id, TaskFileSpecDto dto)
+    {
+        var driver = dto.Driver is { Name.Length: > 0 } or { Options.Count: > 0 } ? dto.Driver : null;
+        if (driver is not null && kind != FileKind.Secret)
+            throw ApiException.Bad("Driver: only secrets can come from a plugin");
+        if (dto.Templating?.Name is not (null or "" or Templates))
+            throw ApiException.Bad($"Templating: unknown driver '{dto.Templating.Name}', expected {Templates}");
+        return kind.New(id, dto.Name ?? "") with
+        {
+            Labels = Wire.Texts(dto.Labels),
+            Data = dto.Data ?? default,
+            IsTemplate = dto.Templating?.Name == Templates,
+            Driver = driver is null ? null : TaskTemplateMapper.Driver(driver),
+        };
+    }
+
+    public static TaskFileDto Write(TaskFile file) => new()
+    {
+        Id = file.Id.Value,
+        Version = new() { Index = file.Meta.Version },
+        CreatedAt = file.Meta.CreatedAt,
+        UpdatedAt = file.Meta.UpdatedAt,
+        Spec = new()
+        {
+            Name = file.Name,
+            Labels = file.Labels,
+            Data = (file as Config)?.Data,
+            Driver = file.Driver is { } driver ? TaskTemplateMapper.Driver(driver) : null,
+            Templating = file.IsTemplate ? new() { Name = Templates } : null,
+        },
+    };
+
+    /// <summary>Another version of the file: what is not sent stays as it is, but for the data.</summary>
+    /// <inheritdoc cref="Read(FileKind, FileId, TaskFileSpecDto)"/>
+    public static TaskFile ReadNext(FileKind kind, TaskFile present, TaskFileSpecDto dto)
+    {
+        if (dto.Name is { Length: > 0 } name && name != present.Name)
+            throw ApiException.Bad($"Name: a new version cannot rename {kind.Name} {present.Name} to '{name}'");
+        var sent = Read(kind, present.Id, dto);
+        var next = present with
+        {
+            Data = sent.Data,
+            Driver = sent.Driver ?? (dto.Data is null ? present.Driver : null),
+            Labels = dto.Labels is null ? present.Labels : sent.Labels,
+            IsTemplate = dto.Templating is null ? present.IsTemplate : sent.IsTemplate,
+        };
+        return dto.Data is null && next.Driver is null && FileLabels.AllowsEmpty(next.Labels)
+            ? throw ApiException.Bad("Data: a new version needs data: send an empty string for an empty version")
+            : next;
+    }
+
+    /// <summary>All versions of a file, the newest first, with who uses which.</summary>
+    public static IReadOnlyList<FileVersionDto> WriteVersions(StateSnapshot state, TaskFile file)
+    {
+        var revisions = state.Revisions.Values.SelectMany(
+            revision => ServiceFiles.NamedBy(revision.Spec).Select(one => one.Id).Distinct(),
+            (revision, id) => (id, revision)).ToLookup(pair => pair.id, pair => pair.revision);
+        return
+        [
+            .. FileVersions.Of(state, file).Select(version => new FileVersionDto
+            {
+                Id = version.Id.Value,
+                Number = version.Number,
+                CreatedAt = version.Meta.CreatedAt,
+                Current = !version.IsReplaced,
+                Running = revisions[version.Id].Sum(revision => RunningOf(state, revision)),
+                Services = [.. ServiceFiles.UsersOf(state, version).Select(service => User(service, version))
+                    .UnionBy(
+                        DomainSecrets.UsersOf(state, version).Select(user => new FileUserDto { Name = user.Spec.Name }),
+                        user => user.Name)
+                    .OrderBy(user => user.Name, StringComparer.Ordinal)],
+            }),
+        ];
+    }
+
+    private static int RunningOf(StateSnapshot state, ServiceRevision revision) => state.TasksOf(revision.ServiceId)
+        .Values.Count(task => task.Revision == revision.Number && task.Status.State == TaskState.Running);
+
+    private static FileUserDto User(Service service, TaskFile version) => new()
+    {
+        Name = service.Spec.Name,
+        Follow = ServiceFiles.NamedBy(service.Spec).Where(one => one.Id == version.Id).All(one => one.IsPinned)
+            ? false
+            : null,
+    };
+
+    public static FileReference Read(INamedFile dto) => new()
+    {
+        Id = FileId.From(dto.Id ?? ""),
+        Name = dto.Name ?? "",
+        Target = dto.File?.Name ?? "",
+        User = dto.File?.Uid ?? "",
+        Group = dto.File?.Gid ?? "",
+        Mode = dto.File?.Mode ?? 0,
+        IsPinned = dto.Follow == false,
+    };
+
+    public static T Reference<T>(FileReference reference) where T : INamedFile, new() => new()
+    {
+        Id = reference.Id.Value,
+        Name = reference.Name,
+        File = new() { Name = reference.Target, Uid = reference.User, Gid = reference.Group, Mode = reference.Mode },
+        Follow = reference.IsPinned ? false : null,
+    };
+}

@@ -1,0 +1,99 @@
+using System.Security.Cryptography;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+/// <summary>Creates and removes secrets and configs, and changes their labels.</summary>
+internal static class TaskFileWrites
+{
+    public static Task CreateAsync(ManagerContext manager, FileKind kind, TaskFile file, CancellationToken ct)
+    {
+        TaskFileValidator.Check(kind, file);
+        ClusterLevel.Require(manager, Formats.Secrets, $"{kind.Name}s");
+        RequireFields(manager, file);
+        var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Namespace = manager.Namespace };
+        return manager.UntilAcceptedAsync(state => FileVersions.Of(state, created).Any()
+            ? throw ApiException.Conflict($"{kind.Name} {file.Name} already exists")
+            : [Change.Create(created)], ct);
+    }
+
+    /// <summary>
+    /// Clients that deploy a stack again send each file as it is: when nothing is new, it keeps its version.
+    /// </summary>
+    /// <param name="wanted">has for an id what the caller named: an id, a name or the beginning of an id</param>
+    /// <param name="hasData">the caller sent data, which must be the stored data</param>
+    /// <param name="version">as the caller last saw it</param>
+    public static Task UpdateAsync(
+        ManagerContext manager, FileKind kind, TaskFile wanted, bool hasData, ulong version, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+    {
+        var file = kind.Find(state, wanted.Id.Value);
+        if (!IsSame(file, wanted, hasData))
+            throw ApiException.Bad("only updates to Labels are allowed", ErrorCodes.ImmutableField);
+        if (file.Meta.Version != version)
+            throw ApiException.OutOfSequence();
+        Texts.Labels("Labels", wanted.Labels, file.Labels);
+        return Relabelled(file, wanted.Labels, manager.Time.GetUtcNow());
+    }, ct);
+
+    /// <summary>Refuses fields that an older manager does not know, and a driver that cannot be used.</summary>
+    public static void RequireFields(ManagerContext manager, TaskFile file)
+    {
+        DriverValidator.Check(manager, file);
+        if (TemplatedFiles.HasPodFields(file))
+            ClusterLevel.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
+    }
+
+    /// <returns>nothing when it has these labels</returns>
+    public static IEnumerable<Change> Relabelled(
+        TaskFile file, ImmutableSortedDictionary<string, string> labels, DateTimeOffset now) =>
+        labels.SequenceEqual(file.Labels)
+            ? []
+            : [Change.Update(file with { Labels = labels, Meta = file.Meta.Touched(now) })];
+
+    /// <summary>With all that have had the name before.</summary>
+    public static Task RemoveAsync(ManagerContext manager, FileKind kind, string name, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            var file = kind.Find(state, name);
+            TaskFile[] all = [.. FileVersions.Of(state, file)];
+            var inUse = new InUse(state);
+            RequireNoBackup(inUse, all[0]);
+            string[] users =
+            [
+                .. all.SelectMany(inUse.ServicesOf).Select(service => service.Spec.Name).Distinct()
+                    .Order(StringComparer.Ordinal),
+            ];
+            if (users.Length == 0)
+                return all.Select(Change.Delete);
+            var isCurrent = all.Any(
+                one => ServiceFiles.UsersOf(state, one).Any() || DomainSecrets.UsersOf(state, one).Any());
+            throw ApiException.Bad($"{kind.Name} '{file.Name}' is in use by the following "
+                + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}"
+                + (isCurrent ? "" : " (until the update has completed)"), ErrorCodes.InUse);
+        }, ct);
+
+    public static void RequireNoBackup(InUse inUse, TaskFile file)
+    {
+        if (inUse.BackupPolicyOf(file) is { } policy)
+            throw Refusal("the backup policy", policy.Volume);
+        if (inUse.BackupRunOf(file) is { } run)
+            throw Refusal(run.IsRestore ? "a restore" : "a backup", run.Volume);
+
+        ApiException Refusal(string user, string volume) => ApiException.Bad(
+            $"secret '{file.Name}' is in use by {user} of {BackupCatalog.Describe("", volume)}", ErrorCodes.InUse);
+    }
+
+    /// <summary>What is not sent stays as it is. How long the comparison takes tells nothing of the data.</summary>
+    private static bool IsSame(TaskFile file, TaskFile wanted, bool hasData) => file.Name == wanted.Name
+        && (!hasData || CryptographicOperations.FixedTimeEquals(wanted.Data.Span, file.Data.Span))
+        && (wanted.Driver is null || (file.Driver is not null && Canonical.Same(wanted.Driver, file.Driver)))
+        && (!wanted.IsTemplate || file.IsTemplate);
+}

@@ -1,0 +1,34 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Api.Access;
+
+namespace Orchestrator.Manager.Api.ServiceAccounts;
+
+internal static class ServiceAccountTokens
+{
+    public const string Prefix = TaskToken.Prefix;
+
+    /// <returns>null if the token is malformed</returns>
+    public static CredentialCheck? CheckOf(string token) => TaskToken.Parse(token) is { } claims
+        ? (state, now) => Check(token, claims, state, now)
+        : null;
+
+    private static Principal? Check(string token, TaskToken claims, StateSnapshot state, DateTimeOffset now)
+    {
+        if (now >= claims.ExpiresAt || state.Access is not { } access
+            || !claims.IsSignedAs(token, access.SigningKey.Span)
+            || state.Task(claims.Task) is not { } task || HasEnded(state, task)
+            || !state.All(StoredKinds.ServiceAccounts).TryGetValue(claims.AccountId, out var account))
+            return null;
+        var space = Namespaces.FromStored(account.Namespace);
+        return new Principal($"service-account:{space}/{account.Name}", account.Bindings, claims.ExpiresAt)
+        {
+            Namespace = space,
+        };
+    }
+
+    /// <summary>A stopping task may still use the API. A lost node never reports that its task has stopped.</summary>
+    private static bool HasEnded(StateSnapshot state, ServiceTask task) =>
+        task.Status.State.IsTerminal() || task.NodeId is not { } id || state.Node(id) is not { } node
+        || (node.IsDown && task.Desired > TaskState.Complete);
+}

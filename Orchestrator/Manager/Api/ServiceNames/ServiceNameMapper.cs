@@ -1,0 +1,105 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.ServiceNames;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.ServiceNames;
+
+/// <summary>Converts service names between contracts and the model. Pure.</summary>
+internal static class ServiceNameMapper
+{
+    /// <exception cref="ApiException">the spec is not valid</exception>
+    public static ServiceNameSpec Read(StateSnapshot state, ServiceNameSpecDto request)
+    {
+        if (ServiceNameRules.ProblemOf(request) is { } problem)
+            throw ApiException.Bad(problem);
+        var spec = ServiceNameRules.WithDefaults(request);
+        var labels = Wire.Texts(spec.Labels);
+        Texts.Labels("Labels", labels);
+        var network = Lookups.Network(state, spec.Network!);
+        if (network.Spec.Ingress || network.Subnet.Length == 0)
+            throw ApiException.Bad(
+                $"Network: tasks do not resolve names on {network.Spec.Name}: use an overlay network of your own");
+        return new ServiceNameSpec
+        {
+            Name = spec.Name!,
+            DnsName = spec.DnsName!,
+            Labels = labels,
+            Network = network.Id,
+            Services = Wire.Texts(spec.Services),
+            Ports = Wire.List(spec.Ports, port => new MappedPort
+            {
+                Name = port.Name ?? "",
+                Protocol = ApiWords.ProtocolOf(port.Protocol, "Ports"),
+                Port = (int)port.Port,
+                TargetPort = (int)port.TargetPort,
+            }),
+            Headless = spec.Headless,
+            PublishNotReady = spec.PublishNotReady,
+            BySource = spec.BySource,
+            ExternalName = spec.ExternalName ?? "",
+        };
+    }
+
+    public static ServiceNameDto Write(StateSnapshot state, ServiceNameRecord name)
+    {
+        var network = state.Network(name.Spec.Network)?.Spec;
+        var backends = ServiceNameBackends.Of(state, name).ToArray();
+        return new ServiceNameDto
+        {
+            Id = name.Id,
+            Version = new ObjectVersionDto { Index = name.Meta.Version },
+            CreatedAt = name.Meta.CreatedAt,
+            UpdatedAt = name.Meta.UpdatedAt,
+            Namespace = Namespaces.FromStored(name.Namespace),
+            Spec = Write(name.Spec, network?.Name ?? name.Spec.Network.Value),
+            FullName = ClusterDomain.FullName(name.Spec.DnsName, name.Namespace),
+            Addresses = name.Address is not { } address ? []
+                : network is { Ipv6: true } ? [address.Address, address.Address6]
+                : [address.Address],
+            ReadyTasks = backends.Sum(service => state.TasksOf(service.Id).Values.Count(
+                task => task.Status.Serves && task.Desired <= TaskState.Complete)),
+            Warnings = [.. Warnings(state, name, backends)],
+        };
+    }
+
+    public static ServiceNameSpecDto Write(ServiceNameSpec spec, string network) => new()
+    {
+        Name = spec.Name,
+        DnsName = spec.DnsName,
+        Labels = spec.Labels,
+        Network = network,
+        Services = spec.Services,
+        Ports =
+        [
+            .. spec.Ports.Select(port => new ServiceNamePortDto
+            {
+                Name = Wire.OrNull(port.Name),
+                Protocol = ApiWords.Of(port.Protocol),
+                Port = (uint)port.Port,
+                TargetPort = (uint)port.TargetPort,
+            }),
+        ],
+        Headless = spec.Headless,
+        PublishNotReady = spec.PublishNotReady,
+        BySource = spec.BySource,
+        ExternalName = Wire.OrNull(spec.ExternalName),
+    };
+
+    private static IEnumerable<string> Warnings(StateSnapshot state, ServiceNameRecord name, Service[] backends)
+    {
+        foreach (var listed in name.Spec.Services)
+            if (state.ServiceNamed(listed) is not { } service)
+                yield return $"there is no service {listed}; it gets traffic once it exists";
+            else if (backends.All(backend => backend.Id != service.Id))
+                yield return $"service {listed} gets no traffic, because it is not on the name's network";
+        if (state.Nodes.Values.FirstOrDefault(ServiceNameWrites.IsTooOld) is { } older)
+            yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
+                + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
+        if (name.Spec is { Services.IsEmpty: true, ExternalName.Length: 0 })
+            yield return "it lists no service, so it leads to no task";
+        if (name.Spec.Headless && name.Spec.Ports.Any(port => port.Port != port.TargetPort))
+            yield return "a headless name does not translate ports: clients must connect to the target port";
+    }
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>A node on which a port that is published on every node leads to no task.</summary>
+/// <param name="Why">what the node says</param>
+internal sealed record ClosedPorts(Node Node, string Why)
+{
+    public static IEnumerable<ClosedPorts> Of(StateSnapshot state, Service service)
+    {
+        if (service.IngressPorts.IsEmpty)
+            yield break;
+        string[] ports = [.. service.IngressPorts.Select(
+            port => $"{RefusalDetails.ProtocolOf(port.Protocol)}/{port.Published} ")];
+        foreach (var node in state.Nodes.Values.Where(node => node.IsReady))
+            if (ProblemOf(node) is { } problem)
+                yield return new ClosedPorts(node, problem);
+            else
+                foreach (var taken in node.Description.Networking!.TakenPorts)
+                    if (ports.Any(port => taken.StartsWith(port, StringComparison.Ordinal)))
+                        yield return new ClosedPorts(node, taken);
+    }
+
+    /// <summary>Why it carries no networks at all; null when it does.</summary>
+    public static string? ProblemOf(Node node) =>
+        node.Description.Networking is { Error: "" } ? null : NetworkRefusals.Node(node).What;
+}

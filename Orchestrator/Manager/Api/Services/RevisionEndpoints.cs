@@ -1,0 +1,73 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Autoscaling;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Plugins.Reviews;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>What a service was, what it would become, and the ways back and on.</summary>
+internal sealed class RevisionEndpoints(ApiContext context)
+{
+    private const string Service = "/swarmnet/v1/services/{id}";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet($"{Service}/revisions", ListAsync).Requires(Verb.Read, "service");
+        routes.MapPost($"{Service}/changes", PlanAsync).OnlyReads().Requires(Verb.Plan, "service");
+        routes.MapPost($"{Service}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
+        routes.MapPost($"{Service}/promote", http => ServiceWrites.PromoteAsync(
+            context.RequireManager(http), Target(http), http.RequestAborted).ThenEmptyAsync(http))
+            .Requires(Verb.Update, "service");
+        routes.MapPost($"{Service}/abort", async http => await RespondAsync(
+            http, await ServiceWrites.AbortAsync(context.RequireManager(http), Target(http), http.RequestAborted)))
+            .Requires(Verb.Update, "service");
+        ReviewEndpoint.Map(routes, context);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        var service = Lookups.Service(state, http.RouteText("id"));
+        var revisions = RevisionMapper.Write(state, service);
+        if (http.Number("spec", "revision") is { } number && state.Revision(service.Id, number) is { } asked)
+            revisions.Single(one => one.Number == number).Spec = ServiceSpecMapper.Write(asked.Spec);
+        return Respond.JsonAsync(http, revisions, WireJson.Default.IReadOnlyListRevisionDto);
+    }
+
+    private async Task PlanAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        var old = Lookups.Service(manager.State, http.RouteText("id"));
+        KeptDetails.Keep(body, old.Spec);
+        AutoscaleRequests.KeepCount(body, manager.State, old);
+        var spec = ServiceSpecMapper.Read(body);
+        var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
+        var warnings = PluginReviews.Join(
+            SpecWarnings.Of(spec, manager.State),
+            await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]));
+        await Respond.JsonAsync(
+            http, RevisionMapper.Write(state, old, next, warnings), WireJson.Default.ServiceChangeDto);
+    }
+
+    private async Task RollBackAsync(HttpContext http)
+    {
+        var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
+        await RespondAsync(http, await ServiceWrites.RollBackAsync(
+            context.RequireManager(http), Target(http), number, http.RequestAborted));
+    }
+
+    private static Task RespondAsync(HttpContext http, IReadOnlyList<string> warnings) => warnings.Count == 0
+        ? Respond.EmptyAsync(http)
+        : Respond.JsonAsync(
+            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
+
+    private static ServiceVersion Target(HttpContext http) => new(http.RouteText("id"), http.ObjectVersion("service"));
+}

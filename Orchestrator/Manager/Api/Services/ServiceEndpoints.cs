@@ -1,0 +1,126 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Images;
+using Orchestrator.Manager.Api.Autoscaling;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Plugins.Reviews;
+using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Volumes;
+
+namespace Orchestrator.Manager.Api.Services;
+
+internal sealed class ServiceEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/services", ListAsync).Requires(Verb.Read, "service");
+        routes.MapPost("/services/create", CreateAsync).Requires(Verb.Create, "service");
+        routes.MapGet("/services/{id}", InspectAsync).Requires(Verb.Read, "service");
+        routes.MapPost("/services/{id}/update", UpdateAsync).Requires(Verb.Update, "service");
+        routes.MapDelete("/services/{id}", RemoveAsync).Requires(Verb.Delete, "service");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var (state, now) = (manager.State, manager.Time.GetUtcNow());
+        var withStatus = http.Flag("status");
+        var defaults = http.Flag("insertDefaults");
+        IReadOnlyList<ServiceDto> list =
+        [
+            .. ServiceList.Find(state, http).Select(service =>
+            {
+                var dto = ServiceMapper.Write(state, service, defaults, now);
+                dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
+                return dto;
+            }),
+        ];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListServiceDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var (state, now) = (manager.State, manager.Time.GetUtcNow());
+        var service = Lookups.Service(state, http.RouteText("id"));
+        var dto = ServiceMapper.Write(state, service, http.Flag("insertDefaults"), now);
+        return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
+        var before = manager.State;
+        var (id, warnings) = await ServiceWrites.CreateAsync(
+            manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
+        warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, id, previous: null)];
+        await Respond.JsonAsync(http, StatusCodes.Status201Created,
+            new ServiceCreateResponseDto
+            {
+                Id = id.Value, Warnings = PluginReviews.Join(SpecWarnings.Of(spec, before), warnings),
+            },
+            WireJson.Default.ServiceCreateResponseDto);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
+        RequireKnown(http.Argument("registryAuthFrom"), "registryAuthFrom", "spec", "previous-spec");
+        RequireKnown(http.Argument("rollback"), "rollback", "previous", "none");
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        var answer = new ServiceUpdateResponseDto();
+        var before = manager.State;
+        var stored = Lookups.Service(before, target.Name);
+        if (http.Argument("rollback") == "previous")
+        {
+            var warnings = await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
+            answer.Warnings = PluginReviews.Join(null, warnings);
+        }
+        else
+        {
+            var keepsPod = body.TaskTemplate?.Pod is null;
+            KeptDetails.Keep(body, stored.Spec);
+            AutoscaleRequests.KeepCount(body, before, stored);
+            var spec = ServiceSpecMapper.Read(body);
+            var warnings = await ServiceWrites.UpdateAsync(
+                manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted);
+            warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec)];
+            answer.Warnings = PluginReviews.Join(
+                SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
+        }
+        await Respond.JsonAsync(http, answer, WireJson.Default.ServiceUpdateResponseDto);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await ServiceWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    /// <summary>What the request says of credentials; when it says nothing, those that are stored stay.</summary>
+    /// <param name="keepsPod">the client knows only the main image, so its empty header says nothing of others</param>
+    private static Func<Service, string> RegistryAuth(HttpContext http, bool keepsPod)
+    {
+        if (RegistryHeader.Text(http) is { } header)
+            return service => header.Length == 0 && keepsPod
+                ? RegistryCredentials.HeaderForAny(
+                    service.Spec.Template.PodContainers().Select(one => one.Container.Image), service.RegistryAuth)
+                : header;
+        return http.Argument("registryAuthFrom") == "previous-spec"
+            ? service => service.PreviousRegistryAuth
+            : service => service.RegistryAuth;
+    }
+
+    private static void RequireKnown(string value, string name, params ReadOnlySpan<string> known)
+    {
+        if (value.Length > 0 && !known.Contains(value))
+            throw ApiException.Bad($"unrecognized {name} parameter: '{value}'");
+    }
+}

@@ -1,0 +1,125 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Services;
+
+internal static class ServiceMapper
+{
+    /// <param name="insertDefaults">only for showing: see <see cref="SpecDefaults"/></param>
+    public static ServiceDto Write(
+        StateSnapshot state, Service service, bool insertDefaults, DateTimeOffset now) => new()
+    {
+        Id = service.Id.Value,
+        Version = Meta.Version(service.Meta),
+        CreatedAt = service.Meta.CreatedAt,
+        UpdatedAt = service.Meta.UpdatedAt,
+        Spec = ServiceSpecMapper.Write(
+            insertDefaults ? SpecDefaults.Insert(state.ScaledSpecOf(service)) : state.ScaledSpecOf(service)),
+        PreviousSpec = Previous(state, service),
+        Endpoint = Endpoint(state, service),
+        UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
+        JobStatus = service.Job is { } job ? Job(job, service, now) : null,
+    };
+
+    public static ServiceStatusDto Status(StateSnapshot state, Service service)
+    {
+        var (running, wanted, completed) = (new HashSet<TaskSlot>(), new HashSet<TaskSlot>(), 0UL);
+        foreach (var (_, task) in state.TasksOf(service.Id))
+        {
+            if (task.Run != (service.Job?.LastRun ?? 0) || task.Desired > TaskState.Complete)
+                continue;
+            if (!NodeFitness.IsLost(state, task) && task.Status.State != TaskState.Complete)
+                wanted.Add(task.Place);
+            if (IsThere(state, task))
+                running.Add(task.Place);
+            completed += task.Status.State == TaskState.Complete ? 1UL : 0;
+        }
+        var mode = state.ScaledSpecOf(service).Mode;
+        return new ServiceStatusDto
+        {
+            RunningTasks = (ulong)running.Count,
+            DesiredTasks = mode.Kind switch
+            {
+                ModeKind.Replicated or ModeKind.ReplicatedJob => mode.AtOnce,
+                ModeKind.Global or ModeKind.GlobalJob => (ulong)wanted.Count,
+            },
+            CompletedTasks = mode.IsJob ? completed : 0,
+        };
+    }
+
+    /// <summary>
+    /// It runs, and is to go on: what stops or was lost has a task in its place, and counts once with that.
+    /// </summary>
+    private static bool IsThere(StateSnapshot state, ServiceTask task) =>
+        task is { Desired: <= TaskState.Complete, Status.CurrentState: TaskState.Running }
+        && !NodeFitness.IsLost(state, task);
+
+    private static ServiceSpecDto? Previous(StateSnapshot state, Service service) =>
+        Revisions.Previous(state, service) is { } before ? ServiceSpecMapper.Write(before) : null;
+
+    /// <summary>Without ports and networks there is nothing to say, and Docker shows an empty spec.</summary>
+    private static EndpointDto Endpoint(StateSnapshot state, Service service)
+    {
+        var spec = service.Spec.Endpoint;
+        ImmutableArray<PortConfig> ports =
+            [.. service.IngressPorts, .. (spec?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)];
+        ImmutableArray<VirtualIpDto> addresses = [.. VirtualAddresses(state, service)];
+        var hasNetwork = !service.Spec.Template.Networks.IsEmpty && spec?.Mode != EndpointMode.DnsRoundRobin;
+        return new EndpointDto
+        {
+            Spec = spec is null || (ports.IsEmpty && !hasNetwork)
+                ? new EndpointSpecDto()
+                : ServiceSpecMapper.Endpoint(spec),
+            Ports = Wire.ListOrNull(ports, ServiceSpecMapper.Port),
+            VirtualIps = Wire.ListOrNull(addresses, address => address),
+        };
+    }
+
+    /// <summary>Only networks on which the service has an address: Prometheus rejects an entry without one.</summary>
+    private static IEnumerable<VirtualIpDto> VirtualAddresses(StateSnapshot state, Service service) =>
+        from address in service.VirtualAddresses
+        let network = state.Network(address.Network)
+        where network is not null
+        from text in NetworkMapper.Addresses(network, address)
+        select new VirtualIpDto { NetworkId = network.Id.Value, Addr = text };
+
+    private static JobStatusDto Job(JobStatus job, Service service, DateTimeOffset now) => new()
+    {
+        JobIteration = new ObjectVersionDto { Index = job.LastRun },
+        LastExecution = job.Newest?.StartedAt ?? service.Meta.CreatedAt,
+        Runs = Wire.ListOrNull(job.Runs, Run),
+        NextExecution = JobSchedule.TryParse(service.Spec, out var schedule, out _)
+            ? schedule.NextAfter(now)
+            : null,
+    };
+
+    private static JobRunDto Run(JobRun run) => new()
+    {
+        Number = run.Number,
+        StartedAt = run.StartedAt,
+        DueAt = run.DueAt,
+        EndedAt = run.EndedAt,
+        Outcome = ApiWords.Of(run.Outcome),
+        Message = Wire.OrNull(run.Message),
+    };
+
+    private static UpdateStatusDto Update(UpdateStatus status) => new()
+    {
+        State = status.State.Word(),
+        StartedAt = status.StartedAt,
+        CompletedAt = status.CompletedAt,
+        Message = status.Message,
+        Canary = status is { State: UpdateState.Paused, Canary: > 0 and var tasks, HasFailed: false } ? tasks : null,
+    };
+}
+
+internal static class Meta
+{
+    public static ObjectVersionDto Version(ObjectMeta meta) => new() { Index = meta.Version };
+}

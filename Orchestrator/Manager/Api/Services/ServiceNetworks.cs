@@ -1,0 +1,85 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>
+/// The networks that a spec names. Clients write ids or names; what is stored is the id, or the name of one of the
+/// node's own networks.
+/// </summary>
+internal static class ServiceNetworks
+{
+    private const string Field = "TaskTemplate.Networks";
+
+    /// <exception cref="ApiException">there is no such network, or they do not go together</exception>
+    public static ServiceSpec Resolve(StateSnapshot state, ServiceSpec spec)
+    {
+        spec = WithIds(state, spec);
+        NetworkPolicyChecks.RequireEnforceable(state, spec);
+        return spec;
+    }
+
+    private static ServiceSpec WithIds(StateSnapshot state, ServiceSpec spec)
+    {
+        if (spec.Template.Networks.IsEmpty)
+            return spec;
+        ImmutableArray<NetworkAttachment> networks =
+            [.. spec.Template.Networks.Select(one => one with { Network = IdOf(state, one.Network) })];
+        if (networks.CountBy(one => one.Network).FirstOrDefault(count => count.Value > 1).Key is { } twice)
+            throw ApiException.Bad($"{Field}: network {NameOf(state, twice)} is specified twice");
+        if (networks.FirstOrDefault(one => NodeNetworks.Has(one.Network)) is { } own)
+            RequireAlone(own, networks, spec.Endpoint?.Ports ?? []);
+        return spec with { Template = spec.Template with { Networks = networks } };
+    }
+
+    private static string IdOf(StateSnapshot state, string target)
+    {
+        if (PredefinedNetworks.NameOf(target) is { } own)
+            return own;
+        var network = OfCluster(state, target);
+        return network.Spec.Ingress
+            ? throw ApiException.Bad($"{Field}: Service cannot be explicitly attached to the ingress network "
+                + $"\"{network.Spec.Name}\": publish a port to attach its tasks automatically")
+            : network.Id.Value;
+    }
+
+    private static SwarmNetwork OfCluster(StateSnapshot state, string target)
+    {
+        try
+        {
+            return Lookups.Network(state, target);
+        }
+        catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound)
+        {
+            throw ApiException.Missing($"{e.Message} in the cluster; services need a cluster-wide network: create one "
+                + $"with 'network create --driver {NetworkSpec.Overlay}'");
+        }
+    }
+
+    /// <summary>Who is on the host's own network, or on none, has no address that others could reach it at.</summary>
+    private static void RequireAlone(
+        NetworkAttachment own, ImmutableArray<NetworkAttachment> networks, ImmutableArray<PortConfig> ports)
+    {
+        if (networks.Length > 1)
+            throw ApiException.Bad($"{Field}: the network {own.Network} is node-local and cannot be combined with "
+                + "other networks: remove either it or the other networks");
+        if (!own.Aliases.IsEmpty)
+            throw ApiException.Bad($"{Field}: aliases require a cluster network, and {own.Network} is node-local");
+        if (ports.FirstOrDefault(port => port.Mode == PublishMode.Ingress) is { } port)
+            throw ApiException.Bad($"EndpointSpec.Ports: port {port.Target} cannot be published through the routing "
+                + $"mesh (mode=ingress) for a task on the network {own.Network}, where other nodes cannot reach "
+                + "the task: "
+                + (own.Network == NodeNetworks.None ? "use another network"
+                    : "publish with mode=host, or omit the network"), ErrorCodes.IngressUnavailable);
+        if (own.Network == NodeNetworks.None && !ports.IsEmpty)
+            throw ApiException.Bad("EndpointSpec.Ports: a task on the network none is unreachable: remove either the "
+                + "ports or the network");
+    }
+
+    private static string NameOf(StateSnapshot state, string id) =>
+        state.Network(NetworkId.From(id))?.Spec.Name ?? id;
+}

@@ -1,0 +1,193 @@
+using Orchestrator.Control.Access;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Access;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>
+/// Keeps the permission to deploy from being root: changing or entering a service requires the host permissions and the
+/// service account's permissions of that service, and of all services that share a network or volumes with it.
+/// </summary>
+internal static class ServicePrivileges
+{
+    /// <summary>
+    /// Only the administrator and deploy webhooks have it. The creator of a webhook was checked, and it only changes
+    /// the version of the image.
+    /// </summary>
+    private static readonly Permission Unchecked = new(Verb.Update, "service-image");
+
+    /// <summary>Called for every transaction of the API, on each attempt.</summary>
+    /// <returns>the changes with the specs' restrictions, and with the objects that the decision depends on</returns>
+    /// <exception cref="ApiException">the caller must not make them</exception>
+    public static ImmutableArray<Change> Admit(
+        ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        var admitted = changes;
+        foreach (var change in changes)
+            switch (change)
+            {
+                case { Value: Service next }:
+                    admitted = AdmitWrite(manager, state, next, admitted);
+                    break;
+                case { Kind: ChangeKind.Delete, Table: Table.Services }:
+                    RequireControl(manager, state, state.Services[change.Key]);
+                    break;
+                case { Value: ServiceHook hook, BasedOn: 0 }:
+                    RequireControl(manager, state, state.Service(hook.ServiceId)!, withFinishedTasks: true);
+                    break;
+                case { Value: SwarmNetwork network, BasedOn: 0 } when HostNeeds.Of(network.Spec) is { } need:
+                    manager.Require(need.Permission, $"it is needed to create {need.Setting}");
+                    break;
+            }
+
+        return admitted;
+    }
+
+    /// <summary>Refuses a dry run as the write would be. Clients do not send an unchanged service.</summary>
+    public static void Preview(ManagerContext manager, StateSnapshot state, IEnumerable<Change> changes)
+    {
+        foreach (var next in changes.Select(change => change.Value).OfType<Service>())
+            if (state.Service(next.Id) is not { } old || SpecDifferences.Between(state, old.Spec, next.Spec).Count > 0)
+                AdmitWrite(manager, state, next, []);
+    }
+
+    /// <summary>Called before exec, copy and port forwarding.</summary>
+    /// <exception cref="ApiException">the caller must not enter the task</exception>
+    public static void RequireToEnter(ManagerContext manager, StateSnapshot state, ServiceTask task)
+    {
+        if (manager.Caller.Has(Unchecked))
+            return;
+        // The task may have ended, or may outlive its service.
+        var own = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
+        RequireControl(manager, state, own);
+        Require(manager.Caller, own.Spec, ServiceReach.NeedsOnNode(state, task), $"service {own.Spec.Name}");
+        if (state.Service(task.ServiceId) is { } service)
+            RequireControl(manager, state, service);
+    }
+
+    private static ImmutableArray<Change> AdmitWrite(
+        ManagerContext manager, StateSnapshot state, Service next, ImmutableArray<Change> changes)
+    {
+        var (caller, old) = (manager.Caller, state.Service(next.Id));
+        List<Change> guards = [];
+        if (ServiceOptions.ServiceAccount.Of(next.Spec) is { Length: > 0 } name)
+        {
+            if (state.AccountOf(next.Spec) is { } account)
+                guards.Add(Change.Require(account));
+            else if (old is null || ServiceOptions.ServiceAccount.Of(old.Spec) != name)
+                throw ApiException.Bad($"label {ServiceOptions.ServiceAccount.Label}: service account {name} does not "
+                    + $"exist: create it with swarmnet service-account create{Namespaces.Flag(next.Namespace)}");
+        }
+
+        var isChecked = !caller.Has(Unchecked);
+        var isPlain = old is null && (isChecked || state.Access is not null) && IsPlain(state, next, manager.TlsPort);
+        if (isChecked && !isPlain)
+        {
+            if (old is not null)
+                RequireControl(manager, state, old);
+            RequireControl(manager, state, next);
+        }
+
+        var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
+        var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
+        // An idle job has only finished tasks to show that the restriction would keep it from running.
+        if (old is not null && (restrictions & lacked & ~old.Spec.Restrictions) != HostRestrictions.None)
+            RequireControl(manager, state, old, withFinishedTasks: true);
+        if (state.Access is { } access && !isPlain)
+        {
+            var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
+            if (gainsAccess)
+                RequireTrustedSidecars(caller, state, next);
+            // A transaction cannot require that a sidecar or its source is absent, so a shared row orders these writes.
+            if (gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)))
+                guards.Add(Change.Update(access));
+        }
+
+        foreach (var guard in guards)
+            if (!changes.Any(change => change.Table == guard.Table && change.Key == guard.Key))
+                changes = changes.Add(guard);
+        return restrictions == next.Spec.Restrictions
+            ? changes
+            : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
+    }
+
+    /// <summary>Most new services need no permission and share nothing, which is much cheaper to establish.</summary>
+    private static bool IsPlain(StateSnapshot state, Service created, int? apiPort) =>
+        ServiceOptions.ServiceAccount.Of(created.Spec).Length == 0 && Dependencies.Of(created.Spec).IsEmpty
+        && !state.Claims.StartingWith(Claim.OnSource(created.Namespace, created.Spec.Name)).Any()
+        && !HostNeeds.Of(created.Spec, state, apiPort).Any();
+
+    /// <summary>Concurrent writers already see the sources of a stored, restricted sidecar.</summary>
+    private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
+        old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(source));
+
+    private static ImmutableArray<Change> WithSpec(ImmutableArray<Change> changes, ServiceId id, ServiceSpec spec) =>
+        ImmutableArray.CreateRange(changes, change => change.Value switch
+        {
+            Service service when service.Id == id => change with { Value = service with { Spec = spec } },
+            ServiceRevision revision when revision.ServiceId == id && change.BasedOn == 0 =>
+                change with { Value = revision with { Spec = spec } },
+            _ => change,
+        });
+
+    /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sidecars.</summary>
+    private static void RequireControl(
+        ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
+    {
+        var caller = manager.Caller;
+        if (caller.Has(Unchecked))
+            return;
+        var group = ServiceReach.Closure(
+            service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sidecars(state, member)));
+        foreach (var member in group)
+        {
+            var subject = $"service {member.Spec.Name}"
+                + (member.Id == service.Id ? "" : $", which shares a network or volumes with {service.Spec.Name},");
+            foreach (var spec in ServiceReach.SpecsInUse(state, member))
+            {
+                var owner = ReferenceEquals(spec, member.Spec) ? subject : $"an older revision of {subject}";
+                Require(caller, spec, HostNeeds.Of(spec, state, manager.TlsPort), owner);
+                if (state.AccountOf(spec) is { } account)
+                    RoleBindings.RequireHeld(
+                        caller, state, account.Bindings, $"{owner} has the service account {account.Name}");
+            }
+
+            foreach (var task in state.TasksOf(member.Id).Values)
+                if (withFinishedTasks || !task.Status.State.IsTerminal())
+                    Require(caller, member.Spec, ServiceReach.NeedsOnNode(state, task), subject);
+        }
+    }
+
+    private static void Require(Caller caller, ServiceSpec spec, IEnumerable<HostNeed> needs, string subject)
+    {
+        var space = Namespaces.FromStored(spec.Namespace);
+        foreach (var need in needs)
+            if (!caller.Has(need.Permission, space))
+                throw ApiException.Forbidden($"{caller.Lacks(need.Permission, space)}: {subject} has {need.Setting}");
+    }
+
+    private static bool GainsAccess(StateSnapshot state, Service? old, Service next, int? apiPort)
+    {
+        return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
+
+        IEnumerable<string> AccessOf(Service service) =>
+            from member in ServiceReach.Closure(service, one => ServiceReach.Sources(state, one))
+            from access in HostNeeds.Of(member.Spec, state, apiPort).Select(need => need.Kind)
+                .Append(state.AccountOf(member.Spec)?.Id ?? "")
+            where access.Length > 0
+            select access;
+    }
+
+    /// <summary>A sidecar that was admitted while its source had no access would inherit it unchecked.</summary>
+    private static void RequireTrustedSidecars(Caller caller, StateSnapshot state, Service service)
+    {
+        foreach (var sidecar in ServiceReach.Closure(service, one => ServiceReach.Sidecars(state, one)).Skip(1))
+            if (ServiceReach.SpecsInUse(state, sidecar).Any(spec => spec.Restrictions != HostRestrictions.None)
+                && (ulong)state.RevisionsOf(sidecar.Id).Count(one => one.MadeBy == caller.Name) != sidecar.Revision)
+                throw ApiException.Conflict($"service {sidecar.Spec.Name} shares the network or volumes of "
+                    + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "
+                    + $"permissions wrote it: remove {sidecar.Spec.Name} first");
+    }
+}

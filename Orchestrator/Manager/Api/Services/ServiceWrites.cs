@@ -1,0 +1,270 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Manager.Api.Volumes.Paths;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>Creates, changes and removes services. A returned list holds the warnings of admission plugins.</summary>
+internal static class ServiceWrites
+{
+    public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
+        ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
+    {
+        var service = New(manager, spec, registryAuth);
+        return (service.Id, await manager.UntilAcceptedAsync(state => Creation(state, service), ct));
+    }
+
+    /// <summary>
+    /// Where the tasks of such a service would go; refused as its creation would be, and nothing is written.
+    /// </summary>
+    public static (PlacementPlan Plan, ImmutableArray<Change> Changes) Plan(
+        ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
+    {
+        var service = New(manager, spec, "");
+        var transaction = Transaction.Of([.. Creation(manager.State, service)]);
+        ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
+        var state = StateStore.After(manager.State, transaction, out var refusal);
+        Invariant.Require(refusal is null,
+            $"a new service was unexpectedly rejected: {refusal?.Kind} {refusal?.Subject}");
+        return (PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow(), usage),
+            transaction.Changes);
+    }
+
+    private static Service New(ManagerContext manager, ServiceSpec spec, string registryAuth)
+    {
+        var id = ServiceId.From(manager.Ids.Next());
+        if (spec.Name.Length == 0)
+            spec = spec with { Name = GeneratedNames.Of(id.Value) };
+        spec = spec with { Namespace = manager.Namespace };
+        SpecValidator.Check(spec);
+        spec = ImageCatalog.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);
+        RequireLevel(manager, spec);
+        var meta = ObjectMeta.New(manager.Time.GetUtcNow());
+        return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
+    }
+
+    private static ImmutableArray<Change> Creation(StateSnapshot state, Service asked)
+    {
+        if (state.ServiceNamed(asked.Spec.Name) is not null)
+            throw ApiException.Conflict(
+                $"name conflicts with an existing object: service {asked.Spec.Name} already exists");
+        DependencyValidator.CheckRing(asked, state);
+        return Revisions.First(state, Connected(state, asked, asked.Meta.CreatedAt, out var more))
+            .AddRange(PathBinder.Inherit(state, asked.Spec, asked.Meta.CreatedAt)).AddRange(more);
+    }
+
+    /// <summary>What older managers cannot read or do.</summary>
+    private static void RequireLevel(ManagerContext manager, ServiceSpec spec)
+    {
+        if (PodFeatures.FirstOf(spec.Template) is { } feature)
+            ClusterLevel.Require(manager, Formats.Pods, feature);
+        if (spec.Mode.Kind != ModeKind.Replicated)
+            ClusterLevel.Require(manager, Formats.Lifecycle, "global services and jobs");
+        OptionSupport.Require(manager, spec);
+        if (spec.MatchesEitherDay)
+            ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
+        if (spec.Template.Container.NoNewPrivileges)
+            ClusterLevel.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
+        if (!spec.Template.Networks.IsEmpty)
+            ClusterLevel.Require(manager, Formats.Networks, "service networks");
+        if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
+            ClusterLevel.Require(manager, Formats.Networks, "ports published through the routing mesh (mode=ingress)",
+                ErrorCodes.IngressUnavailable);
+        if (spec.Template.Container.NamesFiles)
+            ClusterLevel.Require(manager, Formats.Secrets, "services with secrets or configs");
+    }
+
+    /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
+    /// <param name="more">goes last in the transaction</param>
+    private static Service Connected(
+        StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> more)
+    {
+        RequireOwnVolumes(service);
+        service = service with { Spec = DomainSecrets.Resolve(state, ServiceNetworks.Resolve(state, service.Spec)) };
+        if (!ServiceClaims.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
+            throw RouteAdmission.Check(state, service) is { IsConflict: true } route && route.Message == problem
+                ? new(409, problem, ErrorCodes.InUse) { ConflictsWith = route.Owner is { } name ? [name] : null }
+                : AllocationError(problem, PublishedPorts.FindConflict(state, service));
+        if (OwnCertificates.Problem(state, service.Spec, now) is { } certificate)
+            throw ApiException.Bad(certificate);
+        more = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Require), .. growth];
+        return connected;
+    }
+
+    /// <summary>The agent checks the names again after it has expanded their templates.</summary>
+    private static void RequireOwnVolumes(Service service)
+    {
+        foreach (var mount in service.Spec.Template.AllMounts().Where(mount => mount.Type == MountType.Volume))
+            if (!ContainerValidator.HasTemplate(mount.Source)
+                && EngineNames.ProblemOf(service.Namespace, mount.Source) is { } problem)
+                throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");
+    }
+
+    /// <remarks>The UDP data port is an invalid value, not a conflict: released clients exit with 1 for it.</remarks>
+    private static ApiException AllocationError(string problem, PortConflict? conflict) =>
+        conflict is { IsDataPort: false } && conflict.Message == problem
+            ? new(400, problem, ErrorCodes.InUse) { ConflictsWith = conflict.Owner is { } name ? [name] : null }
+            : ApiException.Bad(problem);
+
+    /// <param name="authOf">the credentials for the image's registry, of what is stored</param>
+    public static Task<IReadOnlyList<string>> UpdateAsync(
+        ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
+        CancellationToken ct)
+    {
+        var stored = Lookups.Service(manager.State, target.Name).Spec;
+        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
+        RequireLevel(manager, JobSchedule.WithMeaning(spec, stored));
+        return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec) with
+        {
+            RegistryAuth = authOf(old),
+        }, UpdateState.Updating, Revisions.InProgress, ct);
+    }
+
+    /// <summary>An update that somebody else than a person asks for.</summary>
+    /// <param name="change">null: the service is not what it was, and stays</param>
+    /// <param name="madeBy">for the history</param>
+    /// <returns>null if it was not changed</returns>
+    public static async Task<IReadOnlyList<string>?> ChangeAsync(
+        ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string madeBy,
+        CancellationToken ct)
+    {
+        ServiceSpec? changed = null;
+        var warnings = await manager.UntilAcceptedAsync(state =>
+        {
+            var old = Lookups.Service(state, id.Value);
+            changed = change(old.Spec);
+            if (changed is null)
+                return [];
+            SpecValidator.Check(changed, old.Spec);
+            return Following(
+                    state, old, old with { Spec = changed }, UpdateState.Updating, Revisions.InProgress,
+                    manager.Time.GetUtcNow())
+                .Select(made => made.Value is ServiceRevision revision
+                    ? made with { Value = revision with { MadeBy = madeBy } }
+                    : made);
+        }, ct);
+        return changed is null ? null : warnings;
+    }
+
+    /// <summary>What an update would make of the service; refused as that would be, and nothing is written.</summary>
+    /// <returns>the state with the changed service in it</returns>
+    public static (StateSnapshot State, Service Service) PlanUpdate(
+        ManagerContext manager, Service old, ServiceSpec spec)
+    {
+        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
+        RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
+        var state = manager.State;
+        var changes = Following(
+            state, old, Changed(state, old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
+        ServicePrivileges.Preview(manager, state, changes);
+        var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
+            ?? throw ApiException.Unavailable($"{refusal?.Subject} was modified concurrently: try again");
+        return (next, next.Service(old.Id)!);
+    }
+
+    /// <summary>
+    /// The service becomes what it was, see <see cref="Revisions.Previous"/>; a second time, what it is now.
+    /// </summary>
+    /// <param name="number">another revision than the previous one</param>
+    /// <returns>also the warnings about dangerous settings that the rollback brings back</returns>
+    public static async Task<IReadOnlyList<string>> RollBackAsync(
+        ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct)
+    {
+        string[] hazards = [];
+        var warnings = await ReplaceAsync(manager, target, (state, old) =>
+        {
+            var before = number is { } asked ? Kept(state, old, asked).Spec : Revisions.Previous(state, old)
+                ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
+            hazards = [.. ExposureWarnings.Of(before, state), .. StartFirstWarnings.Of(before)];
+            return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
+        }, UpdateState.RollbackStarted, Revisions.AskedFor, ct);
+        return [.. hazards, .. warnings];
+    }
+
+    /// <summary>The tasks that an update has replaced so far do well: the others follow.</summary>
+    public static Task PromoteAsync(ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
+        DecideAsync(manager, target, (_, service, now) => [Revisions.Promoted(service, now)], ct);
+
+    /// <summary>The tasks that an update has replaced so far go back to what the others are.</summary>
+    public static Task<IReadOnlyList<string>> AbortAsync(
+        ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
+        DecideAsync(manager, target, (state, service, now) =>
+            Revisions.Back(state, service, Revisions.AskedFor, now) is { IsEmpty: false } back
+                ? back
+                : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
+                    + $"swarmnet service history {service.Spec.Name}"), ct);
+
+    /// <summary>What becomes of an update that is not through.</summary>
+    private static Task<IReadOnlyList<string>> DecideAsync(ManagerContext manager, ServiceVersion target,
+        Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            var service = Lookups.Service(state, target.Name);
+            if (service.Meta.Version != target.Version)
+                throw ApiException.OutOfSequence();
+            return service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: not null }
+                ? decide(state, service, manager.Time.GetUtcNow())
+                : throw ApiException.Conflict($"no update of service {service.Spec.Name} is in progress or paused");
+        }, ct);
+
+    public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.Service(state, name))], ct);
+
+    private static Service Changed(StateSnapshot state, Service old, ServiceSpec spec)
+    {
+        var name = spec.Name.Length == 0 ? old.Spec.Name : spec.Name;
+        if (name != old.Spec.Name)
+            throw ApiException.NotImplemented("renaming services is not supported");
+        if (spec.Mode.Kind != old.Spec.Mode.Kind)
+            throw ApiException.NotImplemented("service mode change is not allowed");
+        spec = ImageCatalog.Pin(state, spec, old.Spec);
+        spec = JobSchedule.WithMeaning(spec, old.Spec);
+        return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
+    }
+
+    private static IEnumerable<Change> Following(
+        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now)
+    {
+        if (JobRuns.InTheWay(old, next.Spec) is { } run)
+            throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
+                + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
+        DependencyValidator.CheckRing(next, state);
+        return Revisions.Next(state, old, Connected(state, next, now, out var more), begins, message, now).Concat(more);
+    }
+
+    private static ServiceRevision Kept(StateSnapshot state, Service service, ulong number) =>
+        state.Revision(service.Id, number) ?? throw ApiException.Missing(
+            $"service {service.Spec.Name} has no stored revision {number}: see swarmnet service history "
+            + service.Spec.Name);
+
+    /// <summary>
+    /// Stores the new state of the service as its next revision. The caller's version must be the stored one when this
+    /// is applied; only a revision that is cleaned up meanwhile makes it try again.
+    /// </summary>
+    private static Task<IReadOnlyList<string>> ReplaceAsync(
+        ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
+        UpdateState begins, string message, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            var old = Lookups.Service(state, target.Name);
+            if (old.Meta.Version != target.Version)
+                throw ApiException.OutOfSequence();
+            return Following(state, old, change(state, old), begins, message, manager.Time.GetUtcNow());
+        }, ct);
+}
+
+/// <summary>The service to change, as the caller last saw it.</summary>
+/// <param name="Name">id, name or the beginning of an id</param>
+internal readonly record struct ServiceVersion(string Name, ulong Version);

@@ -1,0 +1,85 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>What differs between two specifications, in the words of the API. Defaults are no difference.</summary>
+internal static class SpecDifferences
+{
+    /// <summary>Lists whose items mean nothing by themselves.</summary>
+    private static readonly string[] Commands =
+    [
+        "TaskTemplate.ContainerSpec.Args", "TaskTemplate.ContainerSpec.Command",
+        "TaskTemplate.ContainerSpec.Healthcheck.Test",
+    ];
+
+    public static IReadOnlyList<SpecChangeDto> Between(StateSnapshot state, ServiceSpec before, ServiceSpec after)
+    {
+        List<SpecChangeDto> changes =
+        [
+            .. FileDifferences.Between(state, before, after),
+            .. PodDifferences.Between(state, before.Template, after.Template),
+        ];
+        Compare("", TreeOf(before), TreeOf(after), changes);
+        return [.. changes.OrderBy(change => change.Field, StringComparer.Ordinal)];
+    }
+
+    private static JsonNode? TreeOf(ServiceSpec spec)
+    {
+        var dto = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceFiles.Without(spec)));
+        dto.TaskTemplate!.Pod = null;
+        var tree = JsonSerializer.SerializeToNode(dto, WireJson.Default.ServiceSpecDto)!;
+        // Kilobytes of base64 would hide the other changes.
+        if (dto.TaskTemplate.ContainerSpec?.Privileges?.Seccomp?.Profile is { } profile)
+            tree["TaskTemplate"]!["ContainerSpec"]!["Privileges"]!["Seccomp"]!["Profile"] =
+                $"sha256:{Convert.ToHexStringLower(SHA256.HashData(profile))}";
+        return tree;
+    }
+
+    private static void Compare(string field, JsonNode? before, JsonNode? after, List<SpecChangeDto> changes)
+    {
+        if (JsonNode.DeepEquals(before, after))
+            return;
+        if ((before ?? after) is JsonObject && (after ?? before) is JsonObject)
+            foreach (var name in Names(before).Union(Names(after)))
+                Compare(field.Length == 0 ? name : $"{field}.{name}", before?[name], after?[name], changes);
+        else if ((before ?? after) is JsonArray && (after ?? before) is JsonArray)
+            CompareLists(field, Items(before), Items(after), changes);
+        else
+            changes.Add(new SpecChangeDto { Field = field, Before = Text(before), After = Text(after) });
+    }
+
+    private static void CompareLists(string field, string[] before, string[] after, List<SpecChangeDto> changes)
+    {
+        string[] gone = [.. before.Except(after)];
+        string[] come = [.. after.Except(before)];
+        if (Commands.Contains(field) || (gone.Length == 0 && come.Length == 0))
+            changes.Add(new SpecChangeDto
+            {
+                Field = field, Before = string.Join(' ', before), After = string.Join(' ', after),
+            });
+        else
+            AddEach(field, gone, come, changes);
+    }
+
+    private static void AddEach(string field, string[] gone, string[] come, List<SpecChangeDto> changes)
+    {
+        changes.AddRange(gone.Select(item => new SpecChangeDto { Field = field, Before = item }));
+        changes.AddRange(come.Select(item => new SpecChangeDto { Field = field, After = item }));
+    }
+
+    private static IEnumerable<string> Names(JsonNode? node) =>
+        node is JsonObject all ? all.Select(pair => pair.Key) : [];
+
+    private static string[] Items(JsonNode? node) =>
+        node is JsonArray all ? [.. all.Select(Text).OfType<string>()] : [];
+
+    private static string? Text(JsonNode? node) => node?.GetValueKind() == JsonValueKind.String
+        ? node.GetValue<string>()
+        : node?.ToJsonString();
+}

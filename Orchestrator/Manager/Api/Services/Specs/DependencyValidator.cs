@@ -1,0 +1,62 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+/// <summary>What a service shares of others, and for which it waits.</summary>
+internal static class DependencyValidator
+{
+    /// <summary>What can be told from the spec alone.</summary>
+    public static void Check(ServiceSpec spec)
+    {
+        if (!Dependencies.Of(spec).Any(dependency => dependency.Network))
+            return;
+        var container = spec.Template.Container;
+        var own = container switch
+        {
+            _ when spec.Endpoint is { Ports.IsEmpty: false } => "published ports",
+            _ when !spec.Template.Networks.IsEmpty => "networks",
+            { Hostname.Length: > 0 } => "a hostname",
+            { Hosts.IsEmpty: false } => "extra hosts",
+            { Dns: { } dns } when !(dns.Nameservers.IsEmpty && dns.Search.IsEmpty && dns.Options.IsEmpty) =>
+                "DNS settings",
+            _ => null,
+        };
+        if (own is not null)
+            throw ApiException.Bad($"label {ServiceOptions.NetworkFrom.Label}: a task that shares another task's "
+                + $"network cannot have {own} of its own; set them on the service that owns the network");
+    }
+
+    /// <summary>Tasks that wait for each other in a ring would never start.</summary>
+    public static void CheckRing(Service service, StateSnapshot state)
+    {
+        foreach (var (name, verb) in Named(service.Spec))
+            if (PathTo(service, name, state, []) is { } path)
+                throw path.Length == 1
+                    ? ApiException.Bad($"service {service.Spec.Name} cannot {verb} itself")
+                    : new ApiException(
+                        400,
+                        $"service {service.Spec.Name} cannot {verb} {name}, which depends on it itself: "
+                            + string.Join(" → ", path.Prepend(service.Spec.Name)),
+                        ErrorCodes.DependencyCycle) { ConflictsWith = path };
+    }
+
+    private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec) =>
+        Dependencies.Of(spec).Select(dependency => (dependency.Service, "share resources with"))
+            .Concat(ServiceOptions.DependsOn.Of(spec).Select(after => (after.Service, "wait for")));
+
+    /// <returns>names from that one to the service; null when it does not depend on it</returns>
+    private static ImmutableArray<string>? PathTo(
+        Service service, string name, StateSnapshot state, HashSet<ServiceId> seen)
+    {
+        if (name == service.Id.Value || string.Equals(name, service.Spec.Name, StringComparison.OrdinalIgnoreCase))
+            return [service.Spec.Name];
+        if (state.ServiceMeant(name) is not { } other || !seen.Add(other.Id))
+            return null;
+        foreach (var (next, _) in Named(other.Spec))
+            if (PathTo(service, next, state, seen) is { } path)
+                return [other.Spec.Name, .. path];
+        return null;
+    }
+}

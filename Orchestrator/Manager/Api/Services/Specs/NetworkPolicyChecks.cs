@@ -1,0 +1,109 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+/// <summary>Refuses network policies that cannot be enforced, and warns about likely mistakes.</summary>
+internal static class NetworkPolicyChecks
+{
+    private static string Label => NetworkPolicyOptions.AllowFrom.Label;
+
+    /// <param name="spec">with its networks resolved to ids</param>
+    /// <exception cref="ApiException">some traffic of the tasks would bypass the router</exception>
+    public static void RequireEnforceable(StateSnapshot state, ServiceSpec spec)
+    {
+        if (FirstOption(spec) is not { } option)
+            return;
+        if (ServiceOptions.NetworkFrom.Of(spec) is [var owner])
+            throw ApiException.Bad(
+                $"label {option.Label}: a sidecar shares the network of {owner.Service}: set it on that service");
+        var carried = state.NetworksOf(spec);
+        if (spec.Template.Networks.FirstOrDefault(one => carried.All(network => network.Id.Value != one.Network))
+            is { } other)
+            throw ApiException.Bad($"label {option.Label}: cannot be enforced on the network "
+                + $"{state.Network(new(other.Network))?.Spec.Name ?? other.Network}: use only overlay networks");
+
+        // The preview of a stack omits the networks that are yet to be created. Admit checks the actual write.
+        if (!spec.Labels.ContainsKey(StackLabels.Namespace))
+            RequireNetwork(state, spec);
+    }
+
+    /// <exception cref="ApiException">a new revision has a policy but no network</exception>
+    public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        foreach (var change in changes)
+            if (change is { BasedOn: 0, Value: ServiceRevision revision })
+                RequireNetwork(state, revision.Spec);
+    }
+
+    /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
+    public static IEnumerable<string> Warnings(ServiceSpec spec, StateSnapshot state)
+    {
+        var (option, stored) = (NetworkPolicyOptions.AllowFrom, state.ServiceNamed(spec.Name)?.Spec);
+        var had = stored is not null && option.IsSet(stored);
+        if (!option.IsSet(spec))
+            return had ? [$"{spec.Name} no longer has an allow-list: every task on its networks may call it"] : [];
+
+        var known = had ? option.Of(stored!) : [];
+        var own = spec with { Namespace = state.Scope ?? "" };
+        var warnings = option.Of(spec).Except(known).DistinctBy(name => name.Name)
+            .Select(name => WarningOf(state, own, name)).OfType<string>().ToList();
+        if (option.Of(spec) is [{ IsNone: true }] && known is [{ IsNone: false }, ..])
+            warnings.Add($"{spec.Name} now allows no other service; to allow all, remove the label {Label}");
+        if (Publishes(spec) && !(had && Publishes(stored!)))
+            warnings.Add($"{Label} does not protect the published ports of {spec.Name}: they are open to every "
+                + "client and task that can reach a node");
+        return warnings;
+    }
+
+    /// <summary>Reports the items that name no service, for <c>doctor</c>.</summary>
+    public static IEnumerable<string> UnknownCallers(StateSnapshot state, ServiceSpec spec) =>
+        NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)
+            .Where(name => IsLocal(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
+            .Select(name => Unknown(spec, name, HintFor(state, spec, name)));
+
+    private static ServiceOption? FirstOption(ServiceSpec spec) =>
+        OptionRules.Active(spec).FirstOrDefault(NetworkPolicyOptions.All.Contains);
+
+    private static void RequireNetwork(StateSnapshot state, ServiceSpec spec)
+    {
+        if (FirstOption(spec) is { } option && state.NetworksOf(spec).IsEmpty)
+            throw ApiException.Bad($"label {option.Label}: requires an overlay network: attach the service to one");
+    }
+
+    private static string? WarningOf(StateSnapshot state, ServiceSpec spec, CallerName name)
+    {
+        if (!IsLocal(spec, name))
+            return null;
+        if (NetworkPolicies.Resolve(state, spec, name) is [var caller, ..])
+            return ServiceOptions.NetworkFrom.Of(caller.Spec) is [var owner]
+                ? $"{spec.Name}: {Label}: {name.Name} shares the network of {owner.Service}, which is therefore "
+                    + "allowed too"
+                : null;
+
+        // A stack's services are created one by one, and callers usually come last.
+        var hint = HintFor(state, spec, name);
+        return hint is null && spec.Labels.ContainsKey(StackLabels.Namespace) ? null : Unknown(spec, name, hint);
+    }
+
+    /// <summary>A message must not reveal which services another namespace has.</summary>
+    private static bool IsLocal(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
+        && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
+        && !name.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase);
+
+    private static string? HintFor(StateSnapshot state, ServiceSpec spec, CallerName name)
+    {
+        var prefix = spec.Labels.TryGetValue(StackLabels.Namespace, out var stack) ? $"{stack}_" : "";
+        return Suggestions.Nearest(name.Service, state.In(spec.Namespace).Services.Values
+            .Select(service => service.Spec.Name).Where(other => other != spec.Name)
+            .Select(other => other.StartsWith(prefix, StringComparison.Ordinal) ? other[prefix.Length..] : other))
+            is [var nearest, ..] ? $". Did you mean {nearest}?" : null;
+    }
+
+    private static string Unknown(ServiceSpec spec, CallerName name, string? hint) =>
+        $"{spec.Name}: {Label}: there is no service {name.Name}; it is allowed once it exists{hint}";
+
+    private static bool Publishes(ServiceSpec spec) => spec.Endpoint is { Ports.IsEmpty: false };
+}

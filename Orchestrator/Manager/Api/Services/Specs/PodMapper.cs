@@ -1,0 +1,82 @@
+using Orchestrator.Contracts;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+internal static class PodMapper
+{
+    /// <returns>null for a pod without containers</returns>
+    public static PodSpec? Read(PodDto? dto) =>
+        dto?.Containers is { Count: > 0 } ? new PodSpec { Containers = Wire.List(dto.Containers, Read) } : null;
+
+    public static PodDto? Write(PodSpec? pod) =>
+        pod is null ? null : new PodDto { Containers = Wire.ListOrNull(pod.Containers, Write) };
+
+    /// <summary>One entry for each container of the pod; a container without a report is waiting.</summary>
+    public static IReadOnlyList<PodContainerStatusDto>? Statuses(
+        PodSpec? pod, ImmutableArray<PodContainerStatus> seen) =>
+        pod is null ? null : Wire.ListOrNull(pod.Containers, member => Status(
+            member, seen.FirstOrDefault(status => status.Name == member.Name) ?? new() { Name = member.Name }));
+
+    /// <summary>The error with the name of the container that it concerns.</summary>
+    public static ApiException In(string container, ApiException error) =>
+        new(error.Status, $"container {container}: {error.Message}", error.Code);
+
+    private static PodContainer Read(PodContainerDto dto)
+    {
+        if (string.IsNullOrEmpty(dto.Name))
+            throw ApiException.Bad("TaskTemplate.Pod.Containers: a container has no Name");
+        try
+        {
+            return new PodContainer
+            {
+                Name = dto.Name,
+                Kind = dto.Kind switch
+                {
+                    PodContainerDto.Init => PodContainerKind.Init,
+                    PodContainerDto.Sidecar => PodContainerKind.Sidecar,
+                    _ => throw ApiException.Bad($"Kind: unknown value '{dto.Kind}', expected one of init, sidecar"),
+                },
+                Container = ContainerSpecMapper.Read(
+                    dto.ContainerSpec ?? throw ApiException.Bad("ContainerSpec is required")),
+                Resources = dto.Resources is { } resources ? ResourceMapper.Read(resources) : null,
+                Options = Wire.Texts(dto.Options),
+            };
+        }
+        catch (ApiException error)
+        {
+            throw In(dto.Name, error);
+        }
+    }
+
+    private static PodContainerDto Write(PodContainer member) => new()
+    {
+        Name = member.Name,
+        Kind = Word(member.Kind),
+        ContainerSpec = ContainerSpecMapper.Write(member.Container),
+        Resources = member.Resources is { } resources ? ResourceMapper.Write(resources) : null,
+        Options = Wire.OrNull(member.Options),
+    };
+
+    private static PodContainerStatusDto Status(PodContainer member, PodContainerStatus status) => new()
+    {
+        Name = member.Name,
+        Kind = Word(member.Kind),
+        State = status.State switch
+        {
+            PodContainerState.Waiting => "waiting",
+            PodContainerState.Running => "running",
+            PodContainerState.Exited => "exited",
+        },
+        ContainerId = Wire.OrNull(status.ContainerId),
+        ExitCode = status.ExitCode,
+        Restarts = status.Restarts,
+        Ready = status.IsReady,
+    };
+
+    public static string Word(PodContainerKind kind) => kind switch
+    {
+        PodContainerKind.Init => PodContainerDto.Init,
+        PodContainerKind.Sidecar => PodContainerDto.Sidecar,
+    };
+}

@@ -1,0 +1,102 @@
+using Orchestrator.Control.Scheduling.Affinities;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+/// <summary>Checks init containers and sidecars. Errors name the container.</summary>
+internal static class PodValidator
+{
+    private const string Field = "TaskTemplate.Pod.Containers";
+
+    public static void Check(ServiceSpec spec, ServiceSpec? before)
+    {
+        var (main, members) = (PodOptions.MainName.Of(spec), spec.Template.PodContainers());
+        Name($"label {PodOptions.MainName.Label}", main);
+        if (members.IsEmpty)
+            return;
+        if (members.Length > TaskContainers.MaxPodContainers)
+            throw ApiException.Bad(
+                $"{Field}: more than the limit of {TaskContainers.MaxPodContainers} init containers and sidecars");
+        var names = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var member in members)
+        {
+            Name(Field, member.Name);
+            if (member.Name == main)
+                throw ApiException.Bad($"{Field}: '{main}' is the name of the main container: choose another name, or "
+                    + $"set the label {PodOptions.MainName.Label}");
+            if (!names.Add(member.Name))
+                throw ApiException.Bad($"{Field}: two containers are named '{member.Name}'");
+            try
+            {
+                Check(spec, member, before?.Template.PodContainer(member.Name));
+            }
+            catch (ApiException error)
+            {
+                throw PodMapper.In(member.Name, error);
+            }
+        }
+        RequireSameDrivers(spec.Template);
+    }
+
+    private static void Name(string field, string name)
+    {
+        if (name.Length is 0 or > Limits.NameLength || name[0] == '-' || name[^1] == '-'
+            || !name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
+            throw ApiException.Bad($"{field}: '{name}' is not a valid container name: use lower-case letters, digits "
+                + $"and -, at most {Limits.NameLength} characters, with a letter or digit at both ends");
+    }
+
+    private static void Check(ServiceSpec spec, PodContainer member, PodContainer? before)
+    {
+        ContainerValidator.Check(member.Container, before?.Container);
+        ResourceValidator.Check(member.Resources);
+        Texts.Labels("Options", member.Options);
+        if (member.Options.Keys.FirstOrDefault(label => !PerContainerOptions.Contains(label)) is { } other)
+            throw ApiException.Bad(ServiceOptions.Find(other) is null
+                ? $"Options: unknown option {other}: expected one of {PerContainerOptions.List}"
+                : $"Options: {other} applies to the whole service: set it as a service label");
+        // Without the service's labels, which were checked with the main container.
+        var alone = spec.ViewOf(member) with { Labels = member.Options };
+        if (SettingOfTask(alone) is { } setting)
+            throw ApiException.Bad($"{setting} must be set on the main container, and then applies to the whole task");
+        if (OptionRules.Validate(alone) is { } problem)
+            throw ApiException.Bad(problem);
+        if (member.Kind == PodContainerKind.Init && SettingOfRunning(member) is { } unused)
+            throw ApiException.Bad($"an init container cannot have {unused}: remove it, or use a sidecar");
+    }
+
+    private static string? SettingOfTask(ServiceSpec alone) => alone.Template.Container switch
+    {
+        { Hostname.Length: > 0 } => "ContainerSpec.Hostname",
+        { Hosts.IsEmpty: false } => "ContainerSpec.Hosts",
+        { Dns: { Nameservers.IsEmpty: false } or { Search.IsEmpty: false } or { Options.IsEmpty: false } } =>
+            "ContainerSpec.DNSConfig",
+        { Sysctls.IsEmpty: false } => "ContainerSpec.Sysctls",
+        var container when container.Labels.Keys.FirstOrDefault(
+            label => ServiceOptions.Find(label) is { AllowedOnContainer: true }) is { } label => $"the label {label}",
+        _ when !AffinityCarriers.AffinitiesOf(alone).IsEmpty || !AffinityCarriers.ConstraintsOf(alone).IsEmpty =>
+            "an affinity or constraint",
+        _ when alone.Template.Resources?.Reservations?.Generic.IsEmpty == false => "a generic resource",
+        _ => null,
+    };
+
+    private static string? SettingOfRunning(PodContainer member) =>
+        member.Options.Keys.FirstOrDefault(label => PerContainerOptions.IsProbe(label)
+            || label == PodOptions.PreStop.Label || label == PodOptions.PreStopSleep.Label) is { } option
+            ? $"the option {option}"
+        : member.Container.Health?.Test is [not "NONE", ..] ? "a health check"
+        : null;
+
+    /// <summary>The first container creates a volume, and the engine ignores the options of the others.</summary>
+    private static void RequireSameDrivers(TaskTemplate template)
+    {
+        var volumes = template.AllMounts()
+            .Where(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch());
+        foreach (var mounts in volumes.GroupBy(mount => mount.Source))
+            if (mounts.FirstOrDefault(mount => !VolumeDrivers.AreSame(
+                mount.Volume?.Driver, mounts.First().Volume?.Driver)) is { } other)
+                throw ApiException.Bad($"volume {mounts.Key} has different drivers or driver options at "
+                    + $"{mounts.First().Target} and {other.Target}: use the same ones in every container");
+    }
+}

@@ -1,0 +1,144 @@
+using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Scheduling.Affinities;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Scheduling;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+/// <summary>Refuses what could never run, before it is stored.</summary>
+internal static class SpecValidator
+{
+    /// <param name="before">
+    /// the spec that is stored: texts that older versions took may stay, so that all else can be changed
+    /// </param>
+    /// <exception cref="ApiException">says what is wrong and where</exception>
+    public static void Check(ServiceSpec spec, ServiceSpec? before = null)
+    {
+        var kept = before is null ? [] : Expressions(before);
+        Name(spec.Name);
+        Mode(spec.Mode);
+        Texts.Labels("Labels", spec.Labels, before?.Labels);
+        Policy("UpdateConfig", spec.Update);
+        Policy("RollbackConfig", spec.Rollback);
+        if (spec.Rollback?.FailureAction == FailureAction.Rollback)
+            throw ApiException.Bad(
+                "RollbackConfig.FailureAction: a rollback cannot be rolled back; use pause or continue");
+        if (spec.Endpoint is { } endpoint)
+            EndpointValidator.Check(endpoint);
+        ContainerValidator.Check(spec.Template.Container, before?.Template.Container);
+        ResourceValidator.Check(spec.Template.Resources);
+        Placement(spec.Template.Placement, kept);
+        Affinities(spec, kept);
+        if (OptionRules.Validate(spec) is { } problem)
+            throw ApiException.Bad(problem);
+        PodValidator.Check(spec, before);
+        ScratchValidator.RequireSameOptions(spec.Template);
+        DependencyValidator.Check(spec);
+        AttachmentValidator.Check(spec.Template.Networks);
+        if (!JobSchedule.TryParse(spec, out _, out var schedule) && schedule.Length > 0)
+            throw ApiException.Bad(schedule);
+        if (spec.Template.LogDriver is { } driver)
+        {
+            Texts.NoZero("TaskTemplate.LogDriver.Name", driver.Name);
+            Texts.Labels("TaskTemplate.LogDriver.Options", driver.Options);
+        }
+    }
+
+    /// <summary>Letters and digits, with dashes and underscores between them.</summary>
+    public static void Name(string name)
+    {
+        var valid = name.Length is > 0 and <= Limits.NameLength
+            && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
+            && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+        if (!valid)
+            throw ApiException.Bad($"name must be valid as a DNS name component: letters, digits, - and _, at most "
+                + $"{Limits.NameLength} characters, a letter or digit at both ends");
+    }
+
+    private static void Mode(ServiceMode mode)
+    {
+        AtMost("Mode.Replicated.Replicas", mode.Replicas);
+        AtMost("Mode.ReplicatedJob.TotalCompletions", mode.TotalCompletions);
+    }
+
+    private static void AtMost(string field, ulong tasks)
+    {
+        if (tasks > Limits.Replicas)
+            throw ApiException.Bad($"{field}: {tasks} is more than the limit of {Limits.Replicas} tasks");
+    }
+
+    private static void Policy(string field, UpdatePolicy? policy)
+    {
+        if (policy is { MaxFailureRatio: < 0 or > 1 })
+            throw ApiException.Bad($"{field}.MaxFailureRatio: must be a fraction of tasks from 0 to 1");
+    }
+
+    private static HashSet<string> Expressions(ServiceSpec spec) =>
+    [
+        .. spec.Template.Placement?.Constraints ?? [], .. spec.Template.Placement?.Spread ?? [],
+        .. AffinityCarriers.ConstraintsOf(spec), .. AffinityCarriers.AffinitiesOf(spec),
+    ];
+
+    private static void Placement(Placement? placement, HashSet<string> kept)
+    {
+        if (placement is null)
+            return;
+        if (placement.Constraints.Length > Limits.Constraints)
+            throw ApiException.Bad($"TaskTemplate.Placement.Constraints: more than the limit of {Limits.Constraints}");
+        Texts.NoZero("TaskTemplate.Placement.Constraints", placement.Constraints);
+        Constraints(placement.Constraints, kept);
+        foreach (var key in placement.Spread)
+        {
+            PlainKey(key, key, kept);
+            if (!IsSpreadKey(key))
+                throw ApiException.Bad($"TaskTemplate.Placement.Preferences: cannot spread over '{key}'; use "
+                    + "node.labels.NAME, engine.labels.NAME, or another constraint key");
+        }
+    }
+
+    private static void Constraints(ImmutableArray<string> texts, HashSet<string> kept)
+    {
+        foreach (var text in texts)
+        {
+            if (!Constraint.TryParse(text, out var constraint, out var problem))
+                throw ApiException.Bad(problem);
+            PlainKey(text, constraint.Expression.Key, kept);
+        }
+    }
+
+    /// <summary>
+    /// No node has such a key, so that every != would hold: a star belongs into the value, and a dollar sign is from a
+    /// variable that was not filled in.
+    /// </summary>
+    private static void PlainKey(string text, string key, HashSet<string> kept)
+    {
+        if (!kept.Contains(text) && key.AsSpan().IndexOfAny('*', '$') >= 0)
+            throw ApiException.Bad($"'{text}': the key '{key}' must be a plain name, without * and $; only values may "
+                + "be patterns, as in node.labels.zone==eu-*");
+    }
+
+    /// <summary>The constraints and affinities that labels and environment entries carry.</summary>
+    public static void ValidateExpressions(ServiceSpec spec) => Affinities(spec, []);
+
+    private static void Affinities(ServiceSpec spec, HashSet<string> kept)
+    {
+        if (AffinityCarriers.Malformed(spec).FirstOrDefault() is { } label)
+            throw ApiException.Bad($"label {label}: expected a JSON array of strings, such as [\"service==cache\"]");
+        var (affinities, constraints) = (AffinityCarriers.AffinitiesOf(spec), AffinityCarriers.ConstraintsOf(spec));
+        if (affinities.Length > Limits.Constraints || constraints.Length > Limits.Constraints)
+            throw ApiException.Bad($"labels and environment: more than the limit of {Limits.Constraints} affinities or "
+                + "constraints");
+        Constraints(constraints, kept);
+        foreach (var text in affinities)
+        {
+            if (!Affinity.TryParse(text, out var affinity, out var problem))
+                throw ApiException.Bad(problem);
+            PlainKey(text, affinity.Label, kept);
+            PlainKey(text, affinity.Topology?.Key ?? "", kept);
+        }
+    }
+
+    private static bool IsSpreadKey(string key) =>
+        ExpressionParser.IsKey(key.Trim()) && NodeAttribute.Find(key.Trim()) is not null;
+}

@@ -1,0 +1,73 @@
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Scheduling;
+using Orchestrator.Manager.Api.Autoscaling;
+using Orchestrator.Manager.Api.Volumes;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+/// <summary>What a spec asks for that is kept but does not work: nobody should believe otherwise.</summary>
+internal static class SpecWarnings
+{
+    /// <summary>What classic Swarm understood in the environment, or in a label, and what to write instead.</summary>
+    private static readonly (string Entry, string Label, string Instead)[] OfClassicSwarm =
+    [
+        ("reschedule:", "com.docker.swarm.reschedule-policies", "tasks of a lost node are always replaced"),
+    ];
+
+    /// <summary>Null when everything takes effect.</summary>
+    /// <param name="state">before the spec is stored</param>
+    public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
+    {
+        var warnings = OfClassicSwarm.Where(old => Carries(spec, old.Entry, old.Label))
+            .Select(old => $"the classic Swarm setting '{old.Entry}' has no effect; {old.Instead}").ToList();
+        warnings.AddRange(LabelWarnings.Of(spec));
+        if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
+            warnings.Add($"{ServiceOptions.BalanceBySource.Label}=source has no effect; with endpoint mode dnsrr the "
+                + "clients choose among the tasks themselves");
+        if (CanaryOptions.HasAnalysis(spec) && CanaryOptions.Analysis.Of(spec) < HttpOptions.Timeout.Of(spec))
+            warnings.Add($"{CanaryOptions.Analysis.Flag} is shorter than {HttpOptions.Timeout.Flag}, so a canary may "
+                + "be promoted before its hanging requests fail: lengthen the analysis, or shorten the timeout");
+        warnings.AddRange(spec.Template.AllMounts()
+            .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
+            .Select(mount => $"mount {mount.Target}: the engine will reject this mount, because the target is not an "
+                + "absolute path"));
+        warnings.AddRange((spec.Template.Placement?.Spread ?? [])
+            .Where(key => NodeAttribute.FindPrefixed(key.Trim()) is null)
+            .Select(key => $"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
+                + $"label of the node, write node.labels.{key}"));
+        warnings.AddRange(spec.Template.PodContainers().Where(member => member.Container.StopGracePeriod is not null)
+            .Select(member => $"container {member.Name}: the stop grace period has no effect; all containers stop "
+                + "within that of the main container"));
+        warnings.AddRange(ScratchValidator.Warnings(spec.Template));
+        warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
+        warnings.AddRange(ActivationSupport.Warnings(spec, state));
+        warnings.AddRange(VolumeWarnings.Of(spec, state));
+        warnings.AddRange(ExposureWarnings.Of(spec, state));
+        return warnings.Count == 0 ? null : warnings;
+    }
+
+    /// <summary>Empty when everything takes effect at once.</summary>
+    public static string Of(NetworkSpec spec, StateSnapshot state) =>
+        string.Join("; ", new[] { Ignored(spec), Delayed(spec, OpenNodes.Of(state)) }.OfType<string>());
+
+    private static string? Ignored(NetworkSpec spec)
+    {
+        string[] ignored = spec.Driver == NetworkSpec.Overlay
+            ? [.. spec.Options.Keys.Where(option => option != NetworkSpec.Encryption)]
+            : [];
+        return ignored.Length == 0
+            ? null
+            : $"option {string.Join(", ", ignored)} is stored but has no effect, because the nodes choose network IDs "
+                + "and MTUs themselves";
+    }
+
+    private static string? Delayed(NetworkSpec spec, ImmutableArray<Node> open) => spec.IsEncrypted && !open.IsEmpty
+        ? $"tasks on this network will wait, because {OpenNodes.Describe(open)}: {OpenNodes.Remedy}"
+        : null;
+
+    private static bool Carries(ServiceSpec spec, string entry, string label) =>
+        spec.Labels.ContainsKey(label) || spec.Template.Container.Labels.ContainsKey(label)
+        || spec.Template.Container.Env.Any(text => text.StartsWith(entry, StringComparison.Ordinal));
+}

@@ -1,0 +1,98 @@
+using Orchestrator.Contracts;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Nodes;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+internal static class TaskTemplateMapper
+{
+    private const string ContainerRuntime = "container";
+
+    public static TaskTemplate Read(TaskSpecDto dto)
+    {
+        if (dto.PluginSpec is not null || dto.Runtime is not (null or "" or ContainerRuntime))
+            throw ApiException.NotImplemented(
+                $"TaskTemplate.Runtime: only the runtime '{ContainerRuntime}' is available");
+        if (dto.NetworkAttachmentSpec is not null || dto.ContainerSpec is null)
+            throw ApiException.Bad("mismatched Runtime and *Spec fields: TaskTemplate.ContainerSpec is needed");
+        return new TaskTemplate
+        {
+            Container = ContainerSpecMapper.Read(dto.ContainerSpec),
+            Resources = dto.Resources is { } resources ? ResourceMapper.Read(resources) : null,
+            Restart = dto.RestartPolicy is { } restart ? Restart(restart) : null,
+            Placement = dto.Placement is { } placement ? Placement(placement) : null,
+            LogDriver = dto.LogDriver is { } driver ? Driver(driver) : null,
+            ForceUpdate = dto.ForceUpdate,
+            Networks = Networks(dto.Networks),
+            Pod = PodMapper.Read(dto.Pod),
+        };
+    }
+
+    public static TaskSpecDto Write(TaskTemplate template) => new()
+    {
+        ContainerSpec = ContainerSpecMapper.Write(template.Container),
+        Resources = template.Resources is { } resources ? ResourceMapper.Write(resources) : null,
+        RestartPolicy = template.Restart is { } restart ? Restart(restart) : null,
+        Placement = template.Placement is { } placement ? Placement(placement) : null,
+        LogDriver = template.LogDriver is { } driver ? Driver(driver) : null,
+        ForceUpdate = template.ForceUpdate,
+        Networks = Wire.ListOrNull(template.Networks, network => new NetworkAttachmentDto
+        {
+            Target = network.Network,
+            Aliases = Wire.OrNull(network.Aliases),
+            DriverOpts = Wire.OrNull(network.DriverOptions),
+        }),
+        Runtime = ContainerRuntime,
+        Pod = PodMapper.Write(template.Pod),
+    };
+
+    public static DriverConfig Driver(DriverDto dto) =>
+        new() { Name = dto.Name ?? "", Options = Wire.Texts(dto.Options) };
+
+    public static DriverDto Driver(DriverConfig driver) =>
+        new() { Name = Wire.OrNull(driver.Name), Options = Wire.OrNull(driver.Options) };
+
+    /// <summary>Their targets are what the client wrote, ids or names: see <see cref="ServiceNetworks"/>.</summary>
+    public static ImmutableArray<NetworkAttachment> Networks(IReadOnlyList<NetworkAttachmentDto>? list) =>
+        Wire.List(list, dto => new NetworkAttachment
+        {
+            Network = dto.Target ?? "",
+            Aliases = Wire.Texts(dto.Aliases),
+            DriverOptions = Wire.Texts(dto.DriverOpts),
+        });
+
+    private static RestartPolicy Restart(RestartPolicyDto dto) => new()
+    {
+        Condition = ApiWords.ConditionOf(dto.Condition, "TaskTemplate.RestartPolicy.Condition"),
+        Delay = Wire.Time(dto.Delay, "TaskTemplate.RestartPolicy.Delay"),
+        MaxAttempts = dto.MaxAttempts,
+        Window = Wire.Time(dto.Window, "TaskTemplate.RestartPolicy.Window"),
+    };
+
+    private static RestartPolicyDto Restart(RestartPolicy policy) => new()
+    {
+        Condition = policy.Condition is { } condition ? ApiWords.Of(condition) : null,
+        Delay = Wire.Nanoseconds(policy.Delay),
+        MaxAttempts = policy.MaxAttempts,
+        Window = Wire.Nanoseconds(policy.Window),
+    };
+
+    private static Placement Placement(PlacementDto dto) => new()
+    {
+        Constraints = Wire.Texts(dto.Constraints),
+        Spread = Wire.List(dto.Preferences, preference => preference.Spread?.SpreadDescriptor
+            ?? throw ApiException.Bad("TaskTemplate.Placement.Preferences: only Spread is supported")),
+        MaxReplicasPerNode = dto.MaxReplicas,
+        Platforms = Wire.List(dto.Platforms, platform =>
+            new Platform { Architecture = platform.Architecture ?? "", Os = platform.Os ?? "" }),
+    };
+
+    private static PlacementDto Placement(Placement placement) => new()
+    {
+        Constraints = Wire.OrNull(placement.Constraints),
+        Preferences = Wire.ListOrNull(placement.Spread, key =>
+            new PlacementPreferenceDto { Spread = new() { SpreadDescriptor = key } }),
+        MaxReplicas = placement.MaxReplicasPerNode,
+        Platforms = Wire.ListOrNull(placement.Platforms, NodeMapper.Platform),
+    };
+}

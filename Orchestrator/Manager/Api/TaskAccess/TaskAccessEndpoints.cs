@@ -1,0 +1,95 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.WebSockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Tasks;
+
+namespace Orchestrator.Manager.Api.TaskAccess;
+
+/// <summary>WebSockets into a task. Without an upgrade, each route responds with the task that it would use.</summary>
+internal sealed partial class TaskAccessEndpoints(ApiContext context)
+{
+    public const string ExecKind = "exec";
+
+    private const string Prefix = "/swarmnet/v1/tasks/{id}";
+
+    private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(20);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet($"{Prefix}/exec", Serve(TaskAccessRequests.Exec)).Requires(Verb.Create, ExecKind);
+        routes.MapGet($"{Prefix}/download", Serve(TaskAccessRequests.Download)).Requires(Verb.Read, "task-archive");
+        routes.MapGet($"{Prefix}/upload", Serve(TaskAccessRequests.Upload)).Requires(Verb.Update, "task-archive");
+        routes.MapGet($"{Prefix}/port-forward", Serve(TaskAccessRequests.Port)).Requires(Verb.Create, "port-forward");
+    }
+
+    /// <summary>Over HTTP/2, a browser opens a WebSocket with an extended CONNECT request (RFC 8441).</summary>
+    public void MapHttp2Exec(IEndpointRouteBuilder routes) => routes
+        .MapMethods($"{Prefix}/exec", [HttpMethods.Connect], Serve(TaskAccessRequests.Exec))
+        .Requires(Verb.Create, ExecKind);
+
+    /// <summary>Only these routes have the middleware, so that it costs other requests nothing.</summary>
+    private RequestDelegate Serve(Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read) => new WebSocketMiddleware(
+        http => ServeAsync(http, read), Options.Create(new WebSocketOptions()), NullLoggerFactory.Instance).Invoke;
+
+    private async Task ServeAsync(HttpContext http, Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read)
+    {
+        var hasCredential = http.Features.Get<PageToken>() is not null || http.IsFromUser();
+        // The same-origin policy does not cover WebSockets: any site could reach the API's loopback port.
+        if (!hasCredential && http.Request.Headers.Origin.Count > 0)
+            throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        var container = http.Argument(ContainerChoice.Parameter);
+        var task = TaskTargets.Find(state, http.RouteText("id"), container);
+        manager.Audit?.Name = TaskTargets.NameOf(state, task);
+        ServicePrivileges.RequireToEnter(manager, state, task);
+        var member = ContainerChoice.IsMember(state, task, container) ? container : "";
+        if (member.Length > 0 && ContainerChoice.NodeProblem(state, task) is { } problem)
+            throw ApiException.Conflict(problem);
+        if (!http.WebSockets.IsWebSocketRequest)
+        {
+            var target = new TaskTargetDto { Id = task.Key, Name = TaskTargets.NameOf(state, task) };
+            await Respond.JsonAsync(http, target, TaskAccessJson.Wire.TaskTargetDto);
+            return;
+        }
+        if (!http.WebSockets.WebSocketRequestedProtocols.Contains(TaskAccessJson.Protocol))
+            throw ApiException.Bad($"the WebSocket must request the subprotocol {TaskAccessJson.Protocol}");
+        var logger = http.RequestServices.GetRequiredService<ILoggerFactory>().For("Api.Tasks.TaskAccessEndpoints");
+        var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
+        LogAccess(logger, task.Key, caller.Name, permission);
+        LongBody.Allow(http);
+        using var socket = await http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
+        {
+            SubProtocol = TaskAccessJson.Protocol,
+            KeepAliveInterval = PingInterval,
+            // Other clients are local, so their loss is noticed anyway, and one that is suspended keeps its command.
+            KeepAliveTimeout = hasCredential ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
+        });
+        await new TaskSocket(socket, manager).ServeAsync(
+            task.NodeId!.Value, json => In(member, read(task.Id, json)), http.RequestAborted);
+    }
+
+    /// <summary>A forwarded port needs no container: they share the task's network.</summary>
+    private static StreamRequest In(string container, StreamRequest request) => request switch
+    {
+        ExecStreamRequest exec => exec with { Container = container },
+        CopyStreamRequest copy => copy with { Container = container },
+        _ => request,
+    };
+
+    /// <summary>Omits the request, whose arguments and variables may hold secrets.</summary>
+    [LoggerMessage(LogLevel.Information, "Access to task {Task} by {Caller}: {Permission}")]
+    private static partial void LogAccess(ILogger logger, string task, string caller, Permission? permission);
+}

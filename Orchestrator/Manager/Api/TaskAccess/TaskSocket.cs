@@ -1,0 +1,121 @@
+using System.Buffers;
+using System.Net.WebSockets;
+using Orchestrator.Core.Primitives.Tunnels;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Api.TaskAccess;
+
+/// <summary>
+/// A client's WebSocket to a task. After the request, the manager only copies bytes between it and a node stream.
+/// </summary>
+internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
+{
+    private const int MaxRequestBytes = 256 * 1024;
+    private const int BufferBytes = 64 * 1024;
+
+    /// <summary>For the client's request, and for one side to close after the other.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(15);
+
+    /// <param name="read">converts the first message</param>
+    public async Task ServeAsync(NodeId node, Func<ReadOnlyMemory<byte>, StreamRequest> read, CancellationToken aborted)
+    {
+        try
+        {
+            await using var stream = await OpenAsync(node, read, aborted);
+            if (stream is not null)
+                await RelayAsync(stream);
+        }
+        catch (Exception e) when (IsLoss(e))
+        {
+            // Clients take a WebSocket that ends without a last frame for a failure.
+        }
+    }
+
+    private static bool IsLoss(Exception e) => e is WebSocketException or IOException or OperationCanceledException;
+
+    /// <returns>null after the client was sent the reason</returns>
+    private async Task<NodeStream?> OpenAsync(
+        NodeId node, Func<ReadOnlyMemory<byte>, StreamRequest> read, CancellationToken aborted)
+    {
+        TaskFrame error;
+        try
+        {
+            return await manager.Streams.OpenAsync(node, read(await ReadRequestAsync()), aborted);
+        }
+        catch (ApiException e)
+        {
+            error = TaskFrame.Error(TaskFailure.Failed, e.Message);
+        }
+        catch (NodeStreamException e)
+        {
+            error = TaskFrame.Error(TaskFailure.Unavailable, $"cannot reach the task: {e.Message}");
+        }
+        using var timeout = new CancellationTokenSource(Limit, manager.Time);
+        await socket.SendAsync(error.ToBytes(), WebSocketMessageType.Binary, endOfMessage: true, timeout.Token);
+        await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, timeout.Token);
+        return null;
+    }
+
+    private async Task<ReadOnlyMemory<byte>> ReadRequestAsync()
+    {
+        using var timeout = new CancellationTokenSource(Limit, manager.Time);
+        var request = new ArrayBufferWriter<byte>();
+        while (true)
+        {
+            var piece = await socket.ReceiveAsync(request.GetMemory(1024), timeout.Token);
+            request.Advance(piece.Count);
+            if (request.WrittenCount > MaxRequestBytes)
+                throw ApiException.Bad($"the request is larger than {MaxRequestBytes / 1024} KiB");
+            if (piece.EndOfMessage)
+                return request.WrittenMemory;
+        }
+    }
+
+    private async Task RelayAsync(NodeStream stream)
+    {
+        using var life = new CancellationTokenSource(Timeout.InfiniteTimeSpan, manager.Time);
+        Task[] directions = [SendToNodeAsync(stream, life.Token), SendToClientAsync(stream, life.Token)];
+        var first = await Task.WhenAny(directions);
+        life.CancelAfter(first.IsCompletedSuccessfully ? Limit : TimeSpan.Zero);
+        await Task.WhenAll(directions);
+        await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, life.Token);
+    }
+
+    /// <summary>However the client leaves, the node gets a normal end, so that its connection can be reused.</summary>
+    private async Task SendToNodeAsync(NodeStream stream, CancellationToken ct)
+    {
+        var buffer = new byte[BufferBytes];
+        while (await ReceiveAsync(buffer, ct) is { } count)
+            await stream.WriteAsync(buffer.AsMemory(0, count), ct);
+        await stream.CompleteWritesAsync(ct);
+    }
+
+    /// <summary>Fills the buffer up to the end of a message, because Kestrel delivers data in small pieces.</summary>
+    /// <returns>null when the client is gone</returns>
+    private async ValueTask<int?> ReceiveAsync(Memory<byte> buffer, CancellationToken ct)
+    {
+        try
+        {
+            for (var count = 0; ;)
+            {
+                var piece = await socket.ReceiveAsync(buffer[count..], ct);
+                count += piece.Count;
+                if (piece.MessageType == WebSocketMessageType.Close)
+                    return null;
+                if (piece.EndOfMessage || count == buffer.Length)
+                    return count;
+            }
+        }
+        catch (Exception e) when (IsLoss(e) && !ct.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    private async Task SendToClientAsync(NodeStream stream, CancellationToken ct)
+    {
+        var buffer = new byte[BufferBytes];
+        while (await stream.ReadAsync(buffer, ct) is var count and > 0)
+            await socket.SendAsync(buffer.AsMemory(0, count), WebSocketMessageType.Binary, endOfMessage: true, ct);
+    }
+}

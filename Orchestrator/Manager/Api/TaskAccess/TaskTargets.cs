@@ -1,0 +1,102 @@
+using System.Globalization;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Tasks;
+
+namespace Orchestrator.Manager.Api.TaskAccess;
+
+/// <summary>Selects the running task that a user means.</summary>
+internal static class TaskTargets
+{
+    private const string OrdinalSuffix = "-{{.Task.Ordinal}}";
+
+    /// <param name="text">a service, <c>SERVICE.SLOT</c>, <c>SERVICE.NODE</c>, a StatefulSet's <c>NAME-ORDINAL</c>, or
+    /// a task's name, id or prefix</param>
+    /// <param name="container">empty for the main container</param>
+    /// <exception cref="ApiException">nothing has that name, or no such task is running</exception>
+    public static ServiceTask Find(StateSnapshot state, string text, string container = "") =>
+        WithContainer(state, [.. Candidates(state, text)], container)
+            // A task stays in Starting until it is healthy, which is when users most want to look inside.
+            .Where(task => task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running }
+                || (!task.Status.State.IsTerminal() && Runs(task, container)))
+            .OrderBy(task => NodeOf(state, task)?.IsDown != false)
+            .ThenBy(task => task.Desired > TaskState.Complete)
+            .ThenBy(task => !Runs(task, container))
+            .ThenBy(task => task.Status.CurrentState != TaskState.Running)
+            .ThenBy(task => task.Slot)
+            .ThenBy(task => task.Key, StringComparer.Ordinal)
+            .FirstOrDefault()
+        ?? throw NotRunning(state, text);
+
+    public static string NameOf(StateSnapshot state, ServiceTask task) =>
+        state.Services.GetValueOrDefault(task.ServiceId.Value) is { } service
+            ? TaskMapper.NameOf(service.Spec, task)
+            : task.Key;
+
+    private static ApiException NotRunning(StateSnapshot state, string text)
+    {
+        var service = Candidates(state, text).Select(task => state.Service(task.ServiceId)).FirstOrDefault()
+            ?? state.ServiceNamed(text);
+        var command = service is null ? "swarmnet service ls" : $"swarmnet service ps {service.Spec.Name}";
+        return ApiException.Conflict($"{text} has no running task: check its state with \"{command}\"");
+    }
+
+    private static IEnumerable<ServiceTask> WithContainer(StateSnapshot state, List<ServiceTask> tasks, string name)
+    {
+        if (tasks.Count > 0)
+            ContainerChoice.Require(state, tasks, [], name);
+        return tasks.Where(task => ContainerChoice.Has(state, task, name));
+    }
+
+    private static bool Runs(ServiceTask task, string container) =>
+        task.Status.Containers.Any(one => one.Name == container && one.State == PodContainerState.Running);
+
+    private static IEnumerable<ServiceTask> Candidates(StateSnapshot state, string text)
+    {
+        if (state.Tasks.GetValueOrDefault(text[(text.LastIndexOf('.') + 1)..]) is { } exact
+            && (text == exact.Key || text == NameOf(state, exact)))
+            return [exact];
+        if ((state.ServiceNamed(text) ?? state.Services.GetValueOrDefault(text)) is { } whole)
+            return state.TasksOf(whole.Id).Values;
+        for (var dot = text.LastIndexOf('.'); dot > 0; dot = text.LastIndexOf('.', dot - 1))
+        {
+            var place = text[(dot + 1)..];
+            if (state.ServiceNamed(text[..dot]) is { } service
+                && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, place)).ToList() is [_, ..] tasks)
+                return tasks;
+        }
+        if (WithOrdinal(state, text) is { } replicas)
+            return replicas;
+        return state.Tasks.Any(row => row.Key.StartsWith(text, StringComparison.Ordinal))
+            ? [Lookups.Task(state, text)]
+            : throw ApiException.Missing($"service or task {text} not found");
+    }
+
+    /// <returns>null unless the text is the name or host name of a service with ordinals, and an ordinal</returns>
+    private static IEnumerable<ServiceTask>? WithOrdinal(StateSnapshot state, string text)
+    {
+        var dash = text.LastIndexOf('-');
+        if (dash <= 0 || !int.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var at))
+            return null;
+        var stem = text[..dash];
+        var services = state.ServiceNamed(stem) is { } named
+            && named.Spec.Template.Container.Hostname.EndsWith(OrdinalSuffix, StringComparison.Ordinal)
+            ? [named]
+            : state.Services.Values.Where(one => one.Spec.Template.Container.Hostname == stem + OrdinalSuffix).ToList();
+        return services switch
+        {
+            [] => null,
+            [var only] => state.TasksOf(only.Id).Values.Where(task => task.Slot == at + 1L),
+            _ => throw ApiException.Conflict(
+                $"several services have a task {text}: use the name that \"swarmnet get pods\" shows"),
+        };
+    }
+
+    private static bool IsAt(StateSnapshot state, ServiceTask task, string place) =>
+        (task.Slot > 0 && task.Slot.ToString(CultureInfo.InvariantCulture) == place)
+        || (NodeOf(state, task) is { } node
+            && (node.Key == place || place.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)));
+
+    private static Node? NodeOf(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } node ? state.Nodes.GetValueOrDefault(node.Value) : null;
+}

@@ -1,0 +1,45 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Tasks;
+
+/// <summary>Resolves the parameter <c>container</c> of the routes for logs, exec and copies. Pure.</summary>
+internal static class ContainerChoice
+{
+    public const string Parameter = "container";
+
+    /// <summary>Renaming the main container replaces no task, so its name is the service's current one.</summary>
+    public static string MainName(StateSnapshot state, ServiceTask task) =>
+        PodOptions.MainName.Of(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task));
+
+    /// <summary>The name is that of an init container or sidecar of the task.</summary>
+    public static bool IsMember(StateSnapshot state, ServiceTask task, string name) =>
+        state.SpecOf(task).Template.PodContainers().Any(member => member.Name == name);
+
+    /// <param name="name">empty for the main container</param>
+    public static bool Has(StateSnapshot state, ServiceTask task, string name) =>
+        name.Length == 0 || IsMember(state, task, name) || name == MainName(state, task);
+
+    /// <summary>An agent without pods would ignore the selection, and use the main container.</summary>
+    public static string? NodeProblem(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } id && state.Node(id)?.Description is { } node
+        && !node.Abilities.HasFlag(AgentAbilities.Pods)
+            ? $"node {node.Hostname} cannot select a container: upgrade swarmnet on it"
+            : null;
+
+    /// <param name="services">also those of their containers that no task has yet</param>
+    /// <exception cref="ApiException">no container has the name</exception>
+    public static void Require(
+        StateSnapshot state, IEnumerable<ServiceTask> tasks, IEnumerable<Service> services, string name)
+    {
+        if (name.Length == 0)
+            return;
+        var names = services.SelectMany(service => NamesOf(service.Spec, PodOptions.MainName.Of(service.Spec)))
+            .Concat(tasks.SelectMany(task => NamesOf(state.SpecOf(task), MainName(state, task)))).Distinct().ToList();
+        if (!names.Contains(name))
+            throw ApiException.Missing($"there is no container {name}: use one of {string.Join(", ", names)}");
+    }
+
+    private static IEnumerable<string> NamesOf(ServiceSpec spec, string main) =>
+        spec.Template.PodContainers().Select(member => member.Name).Prepend(main);
+}

@@ -1,0 +1,49 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Tasks;
+
+internal sealed class TaskEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/tasks", ListAsync).Requires(Verb.Read, "task");
+        routes.MapGet("/tasks/{id}", InspectAsync).Requires(Verb.Read, "task");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = IsOfWholeNode(http, manager.Caller) ? manager.State.Unscoped : manager.State;
+        var mapper = new TaskMapper(state);
+        IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(task =>
+        {
+            var (dto, spec) = (mapper.Write(task), state.SpecOf(task));
+            if (spec.Namespace != manager.Namespace)
+                dto.Labels = StringMap.Empty.AddRange(dto.Labels ?? StringMap.Empty)
+                    .Add(LabelNames.Service, Namespaces.Qualify(spec.Namespace, spec.Name));
+            return dto;
+        })];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskDto);
+    }
+
+    /// <summary>Before draining a node, a cluster-wide caller must see all that runs there.</summary>
+    private static bool IsOfWholeNode(HttpContext http, Caller caller) =>
+        caller.Namespace == Namespaces.Default && NamespacePrefix.Selected(http) is null
+        && caller.Has(new Permission(Verb.Read, "task"), Namespaces.All)
+        && ListFilters.Unchecked(http) is var filters && filters["node"].Count > 0 && filters["service"].Count == 0;
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        var task = Lookups.Task(state, http.RouteText("id"));
+        return Respond.JsonAsync(http, new TaskMapper(state).Write(task), WireJson.Default.TaskDto);
+    }
+}

@@ -1,0 +1,176 @@
+using System.Globalization;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Pods;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Tasks;
+
+/// <summary>Tasks for one answer: those of a revision share its template.</summary>
+internal sealed class TaskMapper(StateSnapshot state)
+{
+    private readonly Dictionary<(ServiceId, ulong), TaskSpecDto> _templates = [];
+    private readonly Dictionary<NetworkId, StoredNetworkDto> _networks = [];
+    private readonly Dictionary<ServiceId, ILookup<TaskId, ServiceTask>> _successors = [];
+    private readonly Dictionary<ServiceId, WriterGate> _writers = [];
+    private readonly BlockedStops _blocked = new(state);
+
+    public TaskDto Write(ServiceTask task) => new()
+    {
+        Id = task.Id.Value,
+        Version = Meta.Version(task.Meta),
+        CreatedAt = task.Meta.CreatedAt,
+        UpdatedAt = task.Meta.UpdatedAt,
+        Labels = Labels(task),
+        Spec = Template(task),
+        ServiceId = task.ServiceId.Value,
+        Slot = IsNumberedJob(task) ? task.Slot - 1 : task.Slot,
+        NodeId = (task.NodeId ?? task.OnlyNode)?.Value,
+        JobIteration = task.Run == 0 ? null : new ObjectVersionDto { Index = task.Run },
+        Status = Status(task, _blocked.ReasonOf(task)),
+        DesiredState = Restarts.DesiredOf(state, task).Word(),
+        NetworksAttachments = Wire.ListOrNull([.. Networks(task)], network => network),
+        GenericResources = Wire.ListOrNull(task.Grant?.Generic ?? [], ResourceMapper.Generic),
+    };
+
+    /// <summary>What name filters compare with: <c>service.slot.taskid</c>; for slot 0 the node's id.</summary>
+    public static string NameOf(ServiceSpec spec, ServiceTask task) =>
+        task.Slot == 0 ? $"{spec.Name}.{task.NodeId ?? task.OnlyNode}.{task.Id}" : $"{spec.Name}.{task.Slot}.{task.Id}";
+
+    private static ImmutableSortedDictionary<string, string> Labels(ServiceTask task)
+    {
+        var labels = StringMap.Empty;
+        if (IsNumberedJob(task))
+            labels = labels.Add(LabelNames.Slot, task.Slot.ToString(CultureInfo.InvariantCulture));
+        var failures = (task.Restart?.Failures ?? 0) + task.Status.Restarts;
+        if (task.Restart is not null || failures > 0)
+            labels = labels.Add(LabelNames.RestartFailures, failures.ToString(CultureInfo.InvariantCulture));
+        if (task.Restart is not { } restart)
+            return labels;
+        var start = restart.NotBefore.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+        return labels.Add(LabelNames.RestartReplaces, restart.Replaces.Value).Add(LabelNames.RestartNotBefore, start);
+    }
+
+    /// <summary>Docker counts these from 0, and its clients wait for that number for ever.</summary>
+    private static bool IsNumberedJob(ServiceTask task) => task is { Run: > 0, Slot: > 0 };
+
+    private TaskStatusDto Status(ServiceTask task, string? blocked) => new()
+    {
+        Timestamp = task.Status.Timestamp,
+        State = task.Status.CurrentState.Word(),
+        Message = Wire.OrNull(task.Status.Message),
+        Err = Wire.OrNull(Problem(task)),
+        Notice = Wire.OrNull(Notice(task, blocked)),
+        Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. UnsavedData.WarningsOf(state, task)],
+        StopBlockedBy = blocked,
+        ContainerStatus = task.Status.Container is { } container
+            ? new() { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode ?? 0 }
+            : null,
+        Containers = PodMapper.Statuses(state.SpecOf(task).Template.Pod, task.Status.Containers),
+        PortStatus = new() { Ports = Wire.ListOrNull(task.Status.Ports, ServiceSpecMapper.Port) },
+    };
+
+    /// <summary>Why it waits, has failed, or is about to be stopped; empty when there is nothing to say.</summary>
+    public string Problem(ServiceTask task)
+    {
+        if (PodIdentity.ReasonToWait(state, task) is { } lost)
+            return lost;
+        if (task.Status.Error.Length > 0)
+            return task.Status.Error;
+        if (task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
+            && state.Service(task.ServiceId) is { } service
+            && (StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)) is { } waits)
+            return waits;
+        var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason;
+        return task.Eviction?.Reason ?? suspended
+            ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
+    }
+
+    private string Notice(ServiceTask task, string? blocked)
+    {
+        var notice = blocked is null ? task.Status.Notice : $"not stopped yet, because {blocked}";
+        if (task.Status.ImageVolumes.IsEmpty)
+            return notice;
+        return string.Join("; ", UnsavedData.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
+    }
+
+    private string? NodeDown(ServiceTask task) =>
+        task is { Desired: <= TaskState.Complete, NodeId: { } id } && task.Status.State.HoldsResources()
+        && state.Node(id) is { IsDown: true } node
+            ? $"node {node.Description.Hostname} is down: this is the task's last known state"
+            : null;
+
+    /// <summary>Only one outside the task's slot: within a slot, the listing shows the handover.</summary>
+    private string? Predecessor(ServiceTask task)
+    {
+        if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }
+            || !WritableMounts.NeedSingleWriter(
+                state.SpecOf(task).Template, state.Service(task.ServiceId)?.Spec.Update?.Order))
+            return null;
+        if (!_writers.TryGetValue(task.ServiceId, out var writers))
+            _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);
+        if (writers.PredecessorOf(task) is not { } old || (old.ServiceId == task.ServiceId && old.Place == task.Place))
+            return null;
+        var name = state.SpecOf(old).Namespace == state.SpecOf(task).Namespace
+            ? $"task {state.NameOf(old)}.{old.Id}"
+            : "a task of another namespace";
+        return $"waiting for {name} to stop, because it writes to the same mount";
+    }
+
+    /// <summary>The versions of secrets and configs that it was replaced for; null when it was not, or not for them.
+    /// </summary>
+    private string? NewerFiles(ServiceTask task)
+    {
+        if (task.Desired <= TaskState.Complete || !ServiceFiles.NamedBy(state.SpecOf(task)).Any())
+            return null;
+        if (!_successors.TryGetValue(task.ServiceId, out var successors))
+            _successors[task.ServiceId] = successors = state.TasksOf(task.ServiceId).Values
+                .Where(other => other.Restart is not null).ToLookup(other => other.Restart!.Replaces);
+        return successors[task.Id].FirstOrDefault() is { } next && next.Revision != task.Revision
+            ? Wire.OrNull(FileDifferences.Versions(state, state.SpecOf(task), state.SpecOf(next)))
+            : null;
+    }
+
+    /// <summary>Why a replacement is not started yet, when its slot keeps failing.</summary>
+    private string CrashLoop(ServiceTask task)
+    {
+        if (task is not { Desired: TaskState.Ready, Restart: { Failures: >= Defaults.CrashLoopFailures } restart }
+            || task.Status.State.IsTerminal())
+            return "";
+        var next = restart.NotBefore.UtcDateTime.ToString("HH:mm:ss", CultureInfo.InvariantCulture);
+        var last = state.Task(restart.Replaces)?.Status.Error is { Length: > 0 } error ? $"; last: {error}" : "";
+        return $"crash loop: {restart.Failures} failures in a row, next start at {next} UTC{last}";
+    }
+
+    private IEnumerable<TaskNetworkDto> Networks(ServiceTask task)
+    {
+        foreach (var address in task.Addresses)
+            if (state.Network(address.Network) is { } network)
+                yield return new TaskNetworkDto
+                {
+                    Network = Network(network), Addresses = [.. NetworkMapper.Addresses(network, address)],
+                };
+    }
+
+    private StoredNetworkDto Network(SwarmNetwork network)
+    {
+        if (!_networks.TryGetValue(network.Id, out var dto))
+            _networks[network.Id] = dto = NetworkMapper.WriteStored(network);
+        return dto;
+    }
+
+    private TaskSpecDto Template(ServiceTask task)
+    {
+        var key = (task.ServiceId, task.Revision);
+        if (!_templates.TryGetValue(key, out var template))
+            _templates[key] = template = TaskTemplateMapper.Write(state.SpecOf(task).Template);
+        return template;
+    }
+}

@@ -1,0 +1,206 @@
+using System.Threading.Channels;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Leader.Traffic;
+
+namespace Orchestrator.Manager.Api.Traffic;
+
+/// <summary>
+/// Merges the access logs of all nodes by time: first their past entries, then new ones in short batches. All buffers
+/// are bounded, so a slow client slows only the reading.
+/// </summary>
+internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequest request)
+{
+    private const int LinesPerNode = 16;
+    private const int LinesPerWrite = 2048;
+
+    /// <summary>How long a silent node holds up the past entries of the others.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>For each frame of past entries. A node may have to search all its files for one.</summary>
+    private static readonly TimeSpan FrameLimit = TimeSpan.FromSeconds(20);
+
+    /// <summary>New entries that arrive within this time are sorted.</summary>
+    private static readonly TimeSpan SortDelay = TimeSpan.FromMilliseconds(300);
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+
+    private readonly Channel<AccessLogLineDto> _new = Channel.CreateBounded<AccessLogLineDto>(LinesPerWrite);
+    private readonly DateTimeOffset _startedAt = manager.Time.GetUtcNow();
+
+    public async Task RunAsync(Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var nodes = TrafficPoll.NodesOf(manager.State).ToDictionary(node => node.Id, node => new NodeFeed(node));
+        ChannelReader<AccessLogLineDto>[] past = [.. nodes.Values.Select(feed => feed.Past.Reader)];
+        var reading = _new.Writer.EndWithAsync(ReadNodesAsync(nodes, life.Token));
+        try
+        {
+            await WritePastAsync(past, write, ct);
+            while (await _new.Reader.WaitToReadAsync(ct))
+            {
+                if (request.Follow && _new.Reader.Count < LinesPerWrite / 2)
+                    await Task.Delay(SortDelay, manager.Time, ct);
+                List<AccessLogLineDto> lines = [];
+                while (lines.Count < LinesPerWrite && _new.Reader.TryRead(out var line))
+                    lines.Add(line);
+                await write([.. lines.OrderBy(line => line.Time)]);
+            }
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await reading;
+        }
+    }
+
+    private async Task WritePastAsync(
+        ChannelReader<AccessLogLineDto>[] past, Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
+    {
+        var merge = new TimeMerge<AccessLogLineDto>(line => line.Time, Patience, null, manager.Time);
+        var (tail, order) = (new PriorityQueue<AccessLogLineDto, (DateTimeOffset, long)>(), 0L);
+        await foreach (var line in merge.ReadAsync(past, ct))
+            if (request.Tail is null)
+                await write([line]);
+            else if (tail.Count < request.Tail)
+                tail.Enqueue(line, (line.Time, order++));
+            else
+                tail.EnqueueDequeue(line, (line.Time, order++));
+        while (tail.TryDequeue(out var line, out _))
+            await write([line]);
+    }
+
+    /// <summary>While following, it reconnects to nodes that were lost, and connects to new ones.</summary>
+    private async Task ReadNodesAsync(Dictionary<NodeId, NodeFeed> feeds, CancellationToken until)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(until);
+        var ct = life.Token;
+        try
+        {
+            foreach (var feed in feeds.Values)
+                feed.Work = ReadNodeAsync(feed, request, feed.Past.Writer, ct);
+            while (request.Follow)
+            {
+                await Task.Delay(RetryInterval, manager.Time, ct);
+                foreach (var node in TrafficPoll.NodesOf(manager.State).Where(node => !node.IsDown))
+                {
+                    if (!feeds.TryGetValue(node.Id, out var feed))
+                        feeds[node.Id] = feed = new NodeFeed(node);
+                    if (!feed.Work.IsCompleted)
+                        continue;
+                    await feed.Work;
+                    var since = feed.Newest?.AddTicks(1) ?? (request.Since > _startedAt ? request.Since : _startedAt);
+                    feed.Work = ReadNodeAsync(feed, request with { Since = since, Tail = null }, null, ct);
+                }
+            }
+            await Task.WhenAll(feeds.Values.Select(feed => feed.Work));
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await Task.WhenAll(feeds.Values.Select(feed => feed.Work))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <param name="past">null when reconnecting: all entries then count as new</param>
+    private async Task ReadNodeAsync(
+        NodeFeed feed, AccessLogStreamRequest query, ChannelWriter<AccessLogLineDto>? past, CancellationToken ct)
+    {
+        string? problem;
+        try
+        {
+            problem = await ReceiveAsync(feed, query, past, ct);
+        }
+        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException)
+        {
+            problem = e.Message;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            problem = $"it did not respond within {FrameLimit.TotalSeconds:0} s";
+        }
+        finally
+        {
+            past?.TryComplete();
+        }
+        if (problem is not null && !feed.IsLost)
+            await WarnAsync(feed, problem, ct);
+        feed.IsLost = true;
+    }
+
+    /// <returns>why the log is incomplete, or null</returns>
+    private async Task<string?> ReceiveAsync(
+        NodeFeed feed, AccessLogStreamRequest query, ChannelWriter<AccessLogLineDto>? past, CancellationToken ct)
+    {
+        await using var stream = await manager.Streams.OpenAsync(feed.Node.Id, query, ct);
+        await stream.CompleteWritesAsync(ct);
+        var isCaughtUp = false;
+        while (await ReadFrameAsync() is { } batch)
+        {
+            feed.IsLost = false;
+            foreach (var entry in batch.Entries.Where(query.Matches))
+            {
+                feed.Newest = feed.Newest > entry.Time ? feed.Newest : entry.Time;
+                await (isCaughtUp ? _new.Writer : past ?? _new.Writer).WriteAsync(LineOf(feed.Node, entry), ct);
+            }
+            if (isCaughtUp |= batch.IsCaughtUp)
+                past?.TryComplete();
+            if (batch.Gap.Length > 0)
+                await WarnAsync(feed, batch.Gap, ct);
+        }
+        return isCaughtUp && !query.Follow ? null : "the stream from it was interrupted";
+
+        async Task<AccessLogBatch?> ReadFrameAsync()
+        {
+            using var timeout = new CancellationTokenSource(
+                isCaughtUp && query.Follow ? Timeout.InfiniteTimeSpan : FrameLimit, manager.Time);
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+            return await FrameStream.ReadFrameAsync<AccessLogBatch>(stream, FrameLimits.FromAgent, limit.Token);
+        }
+    }
+
+    private ValueTask WarnAsync(NodeFeed feed, string problem, CancellationToken ct) => _new.Writer.WriteAsync(
+        new AccessLogLineDto
+        {
+            Time = manager.Time.GetUtcNow(),
+            Node = feed.Node.Description.Hostname,
+            Warning = $"requests of node {feed.Node.Description.Hostname} may be missing: {problem}",
+        }, ct);
+
+    private static AccessLogLineDto LineOf(Node node, AccessLogEntry entry) => new()
+    {
+        Time = entry.Time, Node = node.Description.Hostname, Service = Wire.OrNull(entry.Service),
+        Caller = CallerOf(entry), Client = entry.Client, Method = entry.Method, Scheme = entry.Scheme,
+        Host = entry.Host, Path = entry.Path, Protocol = entry.Protocol, Status = entry.Status,
+        DurationMs = double.IsFinite(entry.DurationMs) ? entry.DurationMs : 0, Task = Wire.OrNull(entry.Task),
+        Attempts = entry.Attempts > 0 ? entry.Attempts : null, Error = Wire.OrNull(entry.Error),
+    };
+
+    /// <summary>The log has qualified names. Those of other namespaces are hidden.</summary>
+    private static string CallerOf(AccessLogEntry entry)
+    {
+        var name = entry.Caller[(entry.Caller.IndexOf('/', StringComparison.Ordinal) + 1)..];
+        return entry.Caller == RequestCounters.GatewayCaller
+            || (entry.Caller != RequestCounters.UnknownCaller
+                && entry.Caller == Namespaces.Qualify(entry.Namespace, name))
+            ? name
+            : ClusterTraffic.OtherCaller;
+    }
+
+    private sealed class NodeFeed(Node node)
+    {
+        public Node Node => node;
+
+        public Channel<AccessLogLineDto> Past { get; } = Channel.CreateBounded<AccessLogLineDto>(LinesPerNode);
+
+        public Task Work { get; set; } = Task.CompletedTask;
+
+        /// <summary>The time of the newest entry received, after which a new stream continues.</summary>
+        public DateTimeOffset? Newest { get; set; }
+
+        /// <summary>The client has been warned, and nothing has arrived since.</summary>
+        public bool IsLost { get; set; }
+    }
+}

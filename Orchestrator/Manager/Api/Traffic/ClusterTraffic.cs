@@ -1,0 +1,114 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Traffic;
+
+/// <summary>The sum of the nodes' request rates, for all namespaces. Its size is independent of the nodes.</summary>
+internal sealed class ClusterTraffic
+{
+    public const string OtherCaller = "other";
+
+    private const int MaxNamedNodes = 5;
+
+    private readonly Dictionary<(ServiceId Service, string Caller), RateSum> _edges = [];
+    private readonly HashSet<TaskId> _ejected = [];
+    private readonly SortedSet<string> _missing = new(StringComparer.Ordinal);
+
+    public static bool UsesProxy(Service service) =>
+        GatewayOptions.Domains.IsSet(service.Spec) || HttpOptions.Ports.IsSet(service.Spec);
+
+    public void Add(Node node, NodeTraffic traffic)
+    {
+        if (traffic.Error.Length > 0)
+            _missing.Add($"the traffic of node {node.Description.Hostname} is missing: {traffic.Error}");
+        _ejected.UnionWith(traffic.Ejected);
+        foreach (var row in traffic.Requests)
+        {
+            if (!_edges.TryGetValue((row.Service, row.Caller), out var sum))
+                _edges[(row.Service, row.Caller)] = sum = new RateSum();
+            if (traffic.Window > TimeSpan.Zero)
+                sum.Add(row, traffic.Window.TotalSeconds);
+        }
+    }
+
+    /// <param name="state">the caller's view: services outside of it are left out, or are unnamed callers</param>
+    public TrafficDto Write(StateSnapshot state)
+    {
+        var edges = _edges.ToLookup(edge => edge.Key.Service);
+        var ejected = _ejected.Select(state.Task).OfType<ServiceTask>().ToLookup(task => task.ServiceId, state.NameOf);
+        var more = _missing.Count - MaxNamedNodes;
+        return new TrafficDto
+        {
+            Services =
+            [
+                .. state.Services.Values.Where(UsesProxy).OrderBy(service => service.Spec.Name, StringComparer.Ordinal)
+                    .Select(service => new ServiceTrafficDto
+                    {
+                        Id = service.Id.Value,
+                        Name = service.Spec.Name,
+                        Rates = RateSum.Write([.. edges[service.Id].Select(edge => edge.Value)]),
+                        Callers =
+                        [
+                            .. edges[service.Id].GroupBy(edge => CallerOf(state, edge.Key.Caller), edge => edge.Value)
+                                .Select(caller => new CallerTrafficDto
+                                {
+                                    Kind = caller.Key.Kind, Name = caller.Key.Name, Rates = RateSum.Write([.. caller]),
+                                })
+                                .OrderBy(caller => $"{caller.Kind} {caller.Name}", StringComparer.Ordinal),
+                        ],
+                        EjectedTasks = [.. ejected[service.Id].Order(StringComparer.Ordinal)],
+                    }),
+            ],
+            Warnings = more > 0
+                ? [.. _missing.Take(MaxNamedNodes), $"the traffic of {more} more nodes is missing"]
+                : [.. _missing],
+        };
+    }
+
+    private static (string Kind, string Name) CallerOf(StateSnapshot state, string caller) =>
+        caller == RequestCounters.GatewayCaller ? (caller, caller)
+        : state.Service(new ServiceId(caller)) is { } service ? ("service", service.Spec.Name)
+        : (OtherCaller, OtherCaller);
+
+    /// <summary>Rates are added instead of counts, because each node has its own window.</summary>
+    private sealed class RateSum
+    {
+        private readonly double[] _buckets = new double[RequestCounters.Bounds.Length + 1];
+        private double _requests;
+        private double _errors;
+        private double _retries;
+        private double _limited;
+
+        public static RequestRatesDto Write(RateSum[] sums)
+        {
+            double[] buckets =
+                [.. Enumerable.Range(0, RequestCounters.Bounds.Length + 1).Select(at => Of(sum => sum._buckets[at]))];
+            return new RequestRatesDto
+            {
+                Requests = Round(Of(sum => sum._requests)), Errors = Round(Of(sum => sum._errors)),
+                Retries = Round(Of(sum => sum._retries)), Limited = Round(Of(sum => sum._limited)),
+                P50Ms = Milliseconds(0.5), P95Ms = Milliseconds(0.95), P99Ms = Milliseconds(0.99),
+            };
+
+            double Of(Func<RateSum, double> read) => sums.Sum(read);
+
+            double? Milliseconds(double quantile) =>
+                RequestSums.Quantile(buckets, quantile) is { } seconds ? Round(seconds * 1000) : null;
+
+            static double Round(double value) => Math.Round(value, 3);
+        }
+
+        public void Add(RequestCounters row, double seconds)
+        {
+            _requests += Rate(row.Statuses.Sum(count => (double)count));
+            _errors += Rate(row.Errors());
+            _retries += Rate(row.Retries);
+            _limited += Rate(row.Limited);
+            for (var at = 0; at < Math.Min(_buckets.Length, row.Buckets.Length); at++)
+                _buckets[at] += Rate(row.Buckets[at]);
+
+            double Rate(double count) => Math.Max(0, count) / seconds;
+        }
+    }
+}

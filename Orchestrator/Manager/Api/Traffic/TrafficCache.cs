@@ -1,0 +1,34 @@
+using Orchestrator.Manager.Leader.Traffic;
+
+namespace Orchestrator.Manager.Api.Traffic;
+
+/// <summary>Shares one poll of the nodes among all clients, so that its cost does not grow with their number.</summary>
+internal sealed class TrafficCache : IDisposable
+{
+    private readonly SemaphoreSlim _turn = new(1);
+    private ClusterTraffic? _last;
+    private long _polledAt;
+
+    public async Task<ClusterTraffic> ReadAsync(ManagerContext manager, CancellationToken ct)
+    {
+        await _turn.WaitAsync(ct);
+        try
+        {
+            var state = manager.State;
+            if (_last is not null && manager.Time.GetElapsedTime(_polledAt) < TrafficPoll.Interval(state))
+                return _last;
+            var traffic = new ClusterTraffic();
+            // Not cancelled with its client: clients that leave early must not cause more polls. Each node has a limit.
+            await TrafficPoll.RunAsync(
+                state, manager.Streams, new TrafficStreamRequest(), traffic.Add, manager.Time, CancellationToken.None);
+            _polledAt = manager.Time.GetTimestamp();
+            return _last = traffic;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    public void Dispose() => _turn.Dispose();
+}

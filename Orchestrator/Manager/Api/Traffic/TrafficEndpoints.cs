@@ -1,0 +1,85 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Traffic;
+
+/// <summary>The request rates and the access log of the caller's namespace, from all nodes.</summary>
+internal sealed class TrafficEndpoints(ApiContext context)
+{
+    /// <summary>The manager holds the tail in memory.</summary>
+    private const int MaxTail = 10_000;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/traffic", RatesAsync).Requires(Verb.Read, "usage");
+        routes.MapGet("/swarmnet/v1/access-log", StreamAsync).Requires(Verb.Read, "log");
+    }
+
+    private async Task RatesAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var traffic = manager.State.Services.Values.Any(ClusterTraffic.UsesProxy)
+            ? await context.Traffic.ReadAsync(manager, http.RequestAborted)
+            : new ClusterTraffic();
+        await Respond.JsonAsync(http, traffic.Write(manager.State), TrafficJson.Wire.TrafficDto);
+    }
+
+    private Task StreamAsync(HttpContext http) => context.WhileManagerAsync(http, async (manager, ct) =>
+    {
+        var log = new AccessLogMerge(manager, RequestOf(http, manager));
+        await Respond.BeginAsync(http, "application/x-ndjson");
+        await log.RunAsync(async lines =>
+        {
+            using var buffer = new PooledBuffer();
+            foreach (var line in lines)
+                Respond.Write(buffer, line, TrafficJson.Wire.AccessLogLineDto);
+            await http.Response.BodyWriter.WriteAsync(buffer.Written, ct);
+        }, ct);
+    });
+
+    private static AccessLogStreamRequest RequestOf(HttpContext http, ManagerContext manager)
+    {
+        var (state, since, name) = (manager.State, http.Moment("since"), http.Argument("service"));
+        var tail = http.Argument("tail") == "all" ? null : http.Number("tail", "line");
+        if (tail > MaxTail)
+            throw ApiException.Bad($"tail must be at most {MaxTail}, or all");
+        // An earlier namespace of this name belonged to another team.
+        if (manager.Namespace.Length > 0
+            && state.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace) is { } space
+            && !(since > space.Meta.CreatedAt))
+            since = space.Meta.CreatedAt;
+        return new AccessLogStreamRequest
+        {
+            Namespace = manager.Namespace,
+            ServiceId = name.Length == 0 ? "" : ProxiedService(state, name).Id.Value,
+            Since = since,
+            Statuses =
+            [
+                .. http.Argument("status").Split(',', StringSplitOptions.RemoveEmptyEntries).Select(ParseStatus)
+                    .Distinct(),
+            ],
+            Tail = (int?)tail,
+            Follow = http.Flag("follow"),
+        };
+    }
+
+    private static Service ProxiedService(StateSnapshot state, string name) =>
+        Lookups.Service(state, name) is var service && ClusterTraffic.UsesProxy(service)
+            ? service
+            : throw ApiException.Bad(
+                $"service {service.Spec.Name} has no access log: it has neither a --domain nor an --http-port");
+
+    private static int ParseStatus(string text) => text.Trim().ToLowerInvariant() switch
+    {
+        [>= '1' and <= '5' and var digit, 'x', 'x'] => digit - '0',
+        [>= '1' and <= '5', >= '0' and <= '9', >= '0' and <= '9'] code => int.Parse(code, CultureInfo.InvariantCulture),
+        _ => throw ApiException.Bad($"status: '{text}' is neither a code such as 404 nor a class such as 5xx"),
+    };
+}

@@ -1,0 +1,60 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage.Recommending;
+
+namespace Orchestrator.Manager.Api.Usage;
+
+/// <summary>Whether the nodes that a service may use have room for its tasks with other reservations.</summary>
+internal sealed class SizingFit(StateSnapshot state, Service service)
+{
+    private readonly Node[] _nodes =
+    [
+        .. state.Nodes.Values.Where(node => node is { IsReady: true, Spec.Availability: Availability.Active }
+            && PlacementFit.ReasonAgainst(node, service.Spec) is null),
+    ];
+
+    /// <summary>The cores of the smallest node, in billionths.</summary>
+    public long MaxCpuLimit => _nodes.Select(node => node.Description.Resources.NanoCpus).DefaultIfEmpty().Min();
+
+    /// <returns>null if the proposal can be applied</returns>
+    public string? ObstacleTo(TaskSizing proposed)
+    {
+        var template = service.Spec.Template;
+        if (TaskSizing.HasSidecars(template))
+            return "the numbers are sums over the main container and its sidecars; divide them with "
+                + "swarmnet service update --container";
+        var old = template.TotalReservations() ?? new();
+        var next = (template with
+        {
+            Resources = new()
+            {
+                Reservations = new() { NanoCpus = proposed.Cpu.Reservation, MemoryBytes = proposed.Memory.Reservation },
+            },
+        }).TotalReservations()!;
+        if (next.NanoCpus <= old.NanoCpus && next.MemoryBytes <= old.MemoryBytes)
+            return null;
+        var own = state.TasksOf(service.Id).Values.Where(TaskTable.HoldsNode).ToLookup(
+            task => task.NodeId!.Value, task => state.SpecOf(task).Template.TotalReservations() ?? new());
+        long[] room = [.. _nodes.Select(node => RoomOn(node, own[node.Id], next))];
+        var (fitting, wanted) = service.Spec.Mode.IsPerNode
+            ? (room.LongCount(tasks => tasks > 0), _nodes.Length)
+            : (room.Sum(), long.CreateSaturating(state.ScaledSpecOf(service).Mode.AtOnce));
+        return fitting == 0 ? "no node has room for a task with these reservations"
+            : fitting < wanted ? $"the nodes have room for only {fitting} of {wanted} tasks with these reservations"
+            : null;
+    }
+
+    /// <param name="replaced">the reservations of the service's tasks there</param>
+    private long RoomOn(Node node, IEnumerable<NodeResources> replaced, NodeResources task)
+    {
+        var capacity = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
+        var used = state.UsageOf(node.Id);
+        var (cpu, memory) = (capacity.NanoCpus - used.NanoCpus, capacity.MemoryBytes - used.MemoryBytes);
+        foreach (var reserved in replaced)
+            (cpu, memory) = (cpu + reserved.NanoCpus, memory + reserved.MemoryBytes);
+        return Math.Min(Times(cpu, task.NanoCpus), Times(memory, task.MemoryBytes));
+    }
+
+    private static long Times(long free, long each) =>
+        each == 0 ? int.MaxValue : Math.Clamp(free / each, 0, int.MaxValue);
+}

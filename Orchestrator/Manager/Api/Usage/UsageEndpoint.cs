@@ -1,0 +1,24 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Usage;
+
+/// <summary>What the running tasks of the whole cluster use at this moment: their nodes are asked.</summary>
+internal sealed class UsageEndpoint(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/swarmnet/v1/usage", AnswerAsync)
+        .Requires(Verb.Read, "usage");
+
+    private async Task AnswerAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var state = manager.State;
+        ServiceTask[] running = [.. state.Tasks.Values.Where(task => task.Status.State == TaskState.Running)];
+        var readings = await manager.Stats.ReadAsync(running, http.RequestAborted);
+        await Respond.JsonAsync(http, UsageMapper.Write(state, running, readings), WireJson.Default.UsageDto);
+    }
+}

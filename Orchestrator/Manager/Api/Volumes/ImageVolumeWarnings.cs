@@ -1,0 +1,69 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Core.Images;
+using Orchestrator.Manager.Api.Engines;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>
+/// Warns about <see cref="ImageVolumes"/> when a spec is stored, for clients that do not wait for the tasks. If neither
+/// an engine nor the registry describes an image in time, only the tasks report its volumes.
+/// </summary>
+internal static class ImageVolumeWarnings
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+
+    /// <param name="previous">null for a new service</param>
+    public static async Task<IEnumerable<string>> FindAsync(
+        ApiContext context, HttpContext http, ServiceId id, ServiceSpec? previous)
+    {
+        // Volumes that are shared from another service may cover any path.
+        if (context.Manager is not { } manager || manager.Store.Current.Service(id) is not { Spec: var spec } service
+            || Dependencies.Of(spec).Any(source => source.Volumes))
+            return [];
+        using var timeout = new CancellationTokenSource(Limit, context.Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
+        var changed = ContainersOf(spec).Where(container => previous is null || !ContainersOf(previous).Any(
+            old => old.Image == container.Image && TargetsOf(old).SequenceEqual(TargetsOf(container))));
+        var paths = await Task.WhenAll(changed.Select(async container => ImageVolumes.Uncovered(
+            container, await ReadAsync(context, manager, container.Image, service.RegistryAuth, limit.Token))));
+        return paths.SelectMany(each => each).Distinct().Select(path => ImageVolumes.Warning(spec, path));
+    }
+
+    private static IEnumerable<ContainerSpec> ContainersOf(ServiceSpec spec) => spec.Template.PodContainers()
+        .Where(member => member.Kind == PodContainerKind.Sidecar).Select(member => member.Container)
+        .Prepend(spec.Template.Container);
+
+    private static IEnumerable<string> TargetsOf(ContainerSpec container) =>
+        container.Mounts.Select(mount => mount.Target);
+
+    private static async Task<IEnumerable<string>> ReadAsync(
+        ApiContext context, ManagerContext manager, string image, string auth, CancellationToken ct)
+    {
+        if (!ImageName.TryParse(image, out var name))
+            return [];
+        var inEngine = PushedReference.IsPushed(image) ? PushedReference.InEngine(image) : image;
+        try
+        {
+            foreach (var engine in EnginesFor(context, manager, inEngine))
+                if (await engine.FindAsync($"/images/{inEngine}/json", ct) is { } details)
+                    return details.Field("Config").Field("Volumes").Members().Select(volume => volume.Key);
+            var credentials = RegistryCredentials.Read(RegistryCredentials.HeaderFor(image, auth));
+            return await context.Registries.FindVolumesAsync(name, credentials, ct);
+        }
+        catch (Exception e) when (e is ApiException or RegistryException or OperationCanceledException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>This host's engine, and one other that lists the image.</summary>
+    private static IEnumerable<NodeEngine> EnginesFor(ApiContext context, ManagerContext manager, string image)
+    {
+        if (context.Engines.Local is { IsUnresponsive: false } local)
+            yield return local;
+        var node = manager.Store.Current.Nodes.Values.FirstOrDefault(
+            one => one.IsReady && one.Description.Images.Contains(image));
+        if (node is not null && context.Engines.OfCluster(manager).Of(node.Id) is { IsUnresponsive: false } remote)
+            yield return remote;
+    }
+}

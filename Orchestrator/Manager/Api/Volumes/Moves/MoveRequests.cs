@@ -1,0 +1,52 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
+
+namespace Orchestrator.Manager.Api.Volumes.Moves;
+
+/// <summary>Starts and cancels moves. Pure.</summary>
+internal static class MoveRequests
+{
+    /// <param name="name">as <see cref="Volume.Name"/></param>
+    /// <param name="source">null if the volume has one copy</param>
+    /// <exception cref="ApiException">the move is not possible</exception>
+    public static ImmutableArray<Change> Start(
+        StateSnapshot state, string name, Node? source, Node target, string id, DateTimeOffset now)
+    {
+        var copy = SourceOf(new VolumeDraft(state, now).CopiesOf(name), name, source);
+        if (copy.NodeId == target.Id)
+            throw ApiException.Conflict($"volume {copy.PlainName} is already on node {copy.Hostname}");
+        var group = new MoveGroup(state, [copy], now);
+        VolumeWrites.RequireNoHold(group.Copies);
+        return (group.Obstacle() ?? group.RefusalBy(target)) is { } reason
+            ? throw ApiException.Conflict($"cannot move volume {copy.PlainName}: {reason}")
+            : MoveRecords.Begin(state, group, target, MoveRecords.RowOf(group, id, now));
+    }
+
+    /// <summary>The leader ends the transfer first, and then releases the volumes.</summary>
+    public static ImmutableArray<Change> Cancel(StateSnapshot state, string name, Node? source, DateTimeOffset now) =>
+        MoveRecords.AllIn(state).Where(move => !move.IsOver && move.Volumes.Contains(name))
+            .Where(move => source is null || source.Id == move.Source).ToArray() switch
+        {
+            [] => throw ApiException.Missing($"volume {EngineNames.Plain(name)} is not being moved"),
+            [{ IsBeforeSwitch: false } move] => throw ApiException.Conflict(
+                $"volume {EngineNames.Plain(name)} is already on node {move.TargetName}: move it back instead"),
+            [var move] => [Change.Update(move with { Meta = move.Meta.Touched(now), IsCancelRequested = true })],
+            _ => throw ApiException.Conflict(
+                $"several copies of volume {EngineNames.Plain(name)} are being moved: select one with --from"),
+        };
+
+    private static Volume SourceOf(IReadOnlyList<Volume> copies, string name, Node? source)
+    {
+        var shown = EngineNames.Plain(name);
+        var active = copies.Where(copy => copy.IsActive && (source is null || copy.NodeId == source.Id)).ToList();
+        return active.Find(copy => copy.IsBound) ?? active switch
+        {
+            [var only] => only,
+            [] when copies.Count == 0 => throw VolumeView.NotFound(name),
+            [] => throw ApiException.Missing($"volume {shown} has no current copy"
+                + $"{(source is null ? "" : $" on node {source.Description.Hostname}")}: see swarmnet volume ls"),
+            _ => throw ApiException.Conflict($"volume {shown} has copies on several nodes: select one with --from"),
+        };
+    }
+}

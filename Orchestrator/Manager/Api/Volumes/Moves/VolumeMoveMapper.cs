@@ -1,0 +1,56 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Volumes.Moves;
+
+internal static class VolumeMoveMapper
+{
+    public static VolumeMoveDto ToDto(VolumeMove move) => new()
+    {
+        Id = move.Id,
+        Volumes = [.. move.Volumes.Select(EngineNames.Plain)],
+        From = move.SourceName,
+        To = move.TargetName,
+        Phase = move.Phase switch
+        {
+            VolumeMovePhase.Preparing => "preparing",
+            VolumeMovePhase.Copying => VolumeMoveDto.Copying,
+            VolumeMovePhase.Waiting => "waiting",
+            VolumeMovePhase.Stopping => "stopping",
+            VolumeMovePhase.Finishing => "finishing",
+            VolumeMovePhase.Starting => "starting",
+            VolumeMovePhase.Completed => VolumeMoveDto.Completed,
+            VolumeMovePhase.Failed => VolumeMoveDto.Failed,
+            VolumeMovePhase.Cancelled => VolumeMoveDto.Cancelled,
+        },
+        Message = Wire.OrNull(move.Message),
+        Pass = move.Pass,
+        Bytes = move.Bytes,
+        TotalBytes = move.TotalBytes,
+        CreatedAt = move.Meta.CreatedAt,
+        StoppedAt = move.StoppedAt,
+        EndedAt = move.IsOver ? move.PhaseSince : null,
+    };
+
+    /// <summary>Names are qualified, because a drain concerns all namespaces.</summary>
+    public static NodeVolumeMovesDto DrainOf(StateSnapshot state, Node node)
+    {
+        var request = Draining.MoveRequestOf(node);
+        return new()
+        {
+            Moves =
+            [
+                .. MoveRecords.AllIn(state)
+                    .Where(move => move.Source == node.Id && (!move.IsOver || move.Drain == request))
+                    .OrderBy(move => move.Meta.CreatedAt)
+                    .Select(move => ToDto(move) with { Volumes = [.. move.Volumes.Select(Qualified)] }),
+            ],
+            Remaining = [.. DrainMoves.Remaining(state, node).Select(copy => Qualified(copy.Name))],
+        };
+    }
+
+    private static string Qualified(string name) =>
+        Namespaces.Qualify(EngineNames.NamespaceOf(name), EngineNames.Plain(name));
+}

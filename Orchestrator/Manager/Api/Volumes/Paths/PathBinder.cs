@@ -1,0 +1,155 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Volumes.Paths;
+
+/// <summary>Chooses the nodes for the project paths of one deployment. Pure; one instance a decision.</summary>
+/// <param name="state">as the stack's namespace sees it</param>
+/// <param name="origin">the node that has the project folder, or is most likely to</param>
+/// <param name="isLocal">the client has seen the folder on that node</param>
+internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
+{
+    private const int MaxAlternatives = 20;
+    private const int MaxEarlierPaths = 50;
+
+    private readonly SortedDictionary<string, PlacementRecord> _rows = new(StringComparer.Ordinal);
+
+    public List<string> Warnings { get; } = [];
+
+    public IEnumerable<PlacementRecord> Records => _rows.Values;
+
+    /// <summary>A new service that mounts a bound path by its absolute name runs where that path is.</summary>
+    public static IEnumerable<Change> Inherit(StateSnapshot state, ServiceSpec spec, DateTimeOffset now)
+    {
+        if (state.Placements.IsEmpty || !PathHomes.HostPathsOf(spec).Any() || PathHomes.Of(state, spec) is not null)
+            return [];
+        var user = new PathUser(spec, PathHomes.HostPathsOf(spec));
+        var home = PathHomes.RecordsIn(state, spec.Namespace).Select(row => row.Home!).FirstOrDefault(
+            one => one.IsConfirmed && one.Paths.Any(user.Overlaps) && MayRunOn(state.Node(one.NodeId), user));
+        if (home is null || user.IsOptedOut || user.NeedsSeveralNodes)
+            return [];
+        home = home with { Paths = user.Paths.RemoveAll(path => !home.Overlaps(path.Source)) };
+        return PlacementRecords.Changes(state, [PlacementRecords.RowOf(state, spec, now) with { Home = home }], now);
+    }
+
+    public IEnumerable<Change> Bind(IReadOnlyList<PathUser> users)
+    {
+        foreach (var user in users.Where(one => one is { NeedsSeveralNodes: true, IsOptedOut: false, Paths: [_, ..] }))
+            if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
+                Warnings.Add($"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
+                    + "each node needs its own copy. For a file, use a config instead");
+        foreach (var group in PathUser.Groups(users.Where(user => !user.IsOptedOut && !user.NeedsSeveralNodes)))
+        {
+            var open = group.Where(user => !KeepHome(user) && !KeepsPlacement(user)).ToList();
+            // Those with the least choice come first, and the others join them.
+            foreach (var user in open.OrderBy(user => user.Paths.IsEmpty).ThenBy(user => NodesFor([user]).Count))
+                Choose(user, group);
+        }
+        return PlacementRecords.Changes(state, _rows.Values, now);
+    }
+
+    /// <param name="node">null if it was removed: the service then waits for its data</param>
+    private static bool MayRunOn(Node? node, PathUser user) => node is null || PlacementFit.Allows(node, user.Spec);
+
+    /// <returns>false if the service has no home yet</returns>
+    private bool KeepHome(PathUser user)
+    {
+        if (user.Paths.IsEmpty || PathHomes.StoredFor(state, user.Spec) is not { Paths.IsEmpty: false } home)
+            return false;
+        var exists = state.ServiceNamed(user.Spec.Name) is not null;
+        var isKept = home.IsConfirmed
+            ? exists || home.Paths.Any(old => user.Overlaps(old) || user.Paths.Any(path => path.Name == old.Name))
+            : exists && MayRunOn(state.Node(home.NodeId), user);
+        if (!isKept)
+            return false;
+        var earlier = home.Paths.ExceptBy(user.Paths.Select(path => path.Source), path => path.Source);
+        Put(user, home with { Paths = [.. user.Paths, .. earlier.Take(MaxEarlierPaths)] });
+        return true;
+    }
+
+    /// <summary>It already runs without a binding, so its data may be on any node.</summary>
+    private bool KeepsPlacement(PathUser user)
+    {
+        if (LastNodesOf(user.Spec).Skip(1).Any())
+            return true;
+        if (state.ServiceNamed(user.Spec.Name)?.Spec is not { } stored)
+            return false;
+        if (user.Paths.IsEmpty)
+            return true;
+        if (ServiceOptions.VolumeFailover.Of(stored) || PathHomes.Of(state, stored) is not null)
+            return false;
+        var targets = user.Spec.Template.AllMounts()
+            .Where(mount => user.Paths.Any(path => path.Source == MountSources.HostPathOf(mount)))
+            .Select(mount => mount.Target).ToHashSet();
+        return PathHomes.HostPathsOf(stored).Any(user.Overlaps)
+            || stored.Template.AllMounts().Any(mount => mount.Type == MountType.Bind && targets.Contains(mount.Target));
+    }
+
+    private void Choose(PathUser user, List<PathUser> group)
+    {
+        // A service that has dropped its paths keeps their record, in case it mounts them again.
+        if (user.Paths.IsEmpty && PathHomes.StoredFor(state, user.Spec) is { IsConfirmed: true })
+            return;
+        var own = HomeOn(origin) with { Paths = user.Paths };
+        var stored = PathHomes.RecordsIn(state, user.Spec.Namespace)
+            .Where(row => row.Home!.IsConfirmed || state.ServiceNamed(row.PlainName) is not null);
+        var sharers = _rows.Values.UnionBy(stored, row => row.Key)
+            .Where(row => row.Key != user.Key && row.Home!.Paths.Any(user.Overlaps))
+            .OrderBy(row => !PathHomes.ShareData(own, row.Home!)).ToList();
+        var anchors = DataNodesOf(user).Select(HomeOn)
+            .Concat(sharers.Select(row => row.Home!))
+            .Concat(group.Select(other => _rows.GetValueOrDefault(other.Key)?.Home).OfType<PathHome>())
+            .Concat(group.SelectMany(DataNodesOf).Select(HomeOn));
+        var home = anchors.FirstOrDefault(one => MayRunOn(state.Node(one.NodeId), user)) ?? NewHome(user, group);
+        Put(user, home with { Paths = user.Paths });
+        if (user.Paths.IsEmpty)
+            return;
+        var (name, source) = (user.Spec.Name, user.Paths[0].Source);
+        if (sharers.Find(row => row.Home!.NodeId != home.NodeId && PathHomes.ShareData(own, row.Home)) is { } apart)
+            Warnings.Add($"{name} and {apart.PlainName} mount the same path, but constraints or volumes keep them on "
+                + $"nodes {home.Hostname} and {apart.Home!.Hostname}: they will not see each other's files");
+        if (AutoscaleOptions.MostAtOnce(user.Spec) > 1 && state.Nodes.Count > 1)
+            Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
+                + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
+    }
+
+    private PathHome NewHome(PathUser user, List<PathUser> group)
+    {
+        var nodes = NodesFor(group);
+        if (nodes.Count == 0)
+            nodes = NodesFor([user]);
+        if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))
+            return HomeOn(origin);
+        return HomeOn(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(one => one.Id)] };
+    }
+
+    private List<Node> NodesFor(List<PathUser> users) =>
+    [
+        .. state.Nodes.Values
+            .Where(node => node.TakesTasks || (isLocal && node.Id == origin.Id))
+            .Where(node => users.TrueForAll(user => PlacementFit.ReasonAgainst(node, user.Spec) is null))
+            .OrderBy(node => node.Id != origin.Id),
+    ];
+
+    /// <summary>Where the service has data already.</summary>
+    private IEnumerable<Node> DataNodesOf(PathUser user) => user.Volumes
+        .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
+        .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(user.Spec));
+
+    /// <summary>Where tasks of this name have written to host paths that were not bound.</summary>
+    private IEnumerable<Node> LastNodesOf(ServiceSpec spec)
+    {
+        var writes = PathHomes.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
+            .Any(path => path.IsWritable && MountSources.MayHoldData(path.Source));
+        return writes && PlacementRecords.RowOf(state, spec, now) is { Home: not { IsConfirmed: true } } row
+            ? row.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>()
+            : [];
+    }
+
+    private static PathHome HomeOn(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
+
+    private void Put(PathUser user, PathHome home) =>
+        _rows[user.Key] = PlacementRecords.RowOf(state, user.Spec, now) with { Home = home };
+}

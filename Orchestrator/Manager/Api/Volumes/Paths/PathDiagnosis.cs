@@ -1,0 +1,38 @@
+using Orchestrator.Control.Scheduling.Locality;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Manager.Api.Doctor;
+
+namespace Orchestrator.Manager.Api.Volumes.Paths;
+
+/// <summary>Reports the services that depend on a node for their bound paths. Pure.</summary>
+internal static class PathDiagnosis
+{
+    private const int MaxFindings = 20;
+
+    /// <summary>For <c>doctor</c>.</summary>
+    public static IEnumerable<Finding> Of(StateSnapshot state) => (
+        from bound in BoundTo(state, id => VolumeFailover.IsLost(state.Node(id)))
+        where Waits(state, bound.Service)
+        select new Finding(Severity.Warn, "volumes", $"{bound.Location}, which is unavailable",
+            $"service {PathHomes.KeyOf(bound.Service.Spec)} runs only on that node",
+            $"make the node available again; or {bound.Location.Advice()}")).Take(MaxFindings);
+
+    /// <summary>For a drain or the removal of the node.</summary>
+    public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node) =>
+        from bound in BoundTo(state, id => id == node)
+        select $"{bound.Location}, and bind mounts do not move. Service {PathHomes.KeyOf(bound.Service.Spec)} "
+            + (Waits(state, bound.Service)
+                ? $"will wait. To run it elsewhere, {bound.Location.Advice()}"
+                : "will start elsewhere without this data (volume failover).");
+
+    private static bool Waits(StateSnapshot state, Service service) =>
+        VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never;
+
+    private static IEnumerable<(Service Service, PathLocation Location)> BoundTo(
+        StateSnapshot state, Func<NodeId, bool> isSelected) =>
+        from service in state.Services.Values
+        let home = PathHomes.Of(state, service.Spec)
+        where home is not null && isSelected(home.NodeId)
+        select (service, new PathLocation(state, service.Spec, home));
+}

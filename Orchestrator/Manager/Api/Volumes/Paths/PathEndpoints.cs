@@ -1,0 +1,131 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Volumes.Paths;
+
+/// <summary>The host paths that are bound to nodes.</summary>
+internal sealed class PathEndpoints(ApiContext context)
+{
+    // Of one request. Finding the services that share paths compares all pairs.
+    private const int MaxServices = 1000;
+    private const int MaxMounts = 5000;
+
+    private const int MaxPathLength = 4096;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/paths", ListAsync).Requires(Verb.Read, "service");
+        routes.MapPost("/swarmnet/v1/paths/bind", BindAsync).Requires(Verb.Update, "service");
+        routes.MapPost("/swarmnet/v1/paths/reset", ResetAsync).Requires(Verb.Update, "volume");
+        routes.MapGet("/swarmnet/v1/nodes/{id}/paths", OfNodeAsync).Requires(Verb.Update, "node");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        return RespondAsync(http, PathHomes.RecordsIn(manager.State, manager.Namespace), []);
+    }
+
+    /// <summary>Only a cluster-wide role may drain a node, so the state has all namespaces.</summary>
+    private Task OfNodeAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        var node = Lookups.Node(state, http.RouteText("id")).Id;
+        return RespondAsync(
+            http, state.Placements.Values.Where(row => row.Home?.NodeId == node),
+            [.. PathDiagnosis.WarningsFor(state, node)]);
+    }
+
+    private async Task BindAsync(HttpContext http)
+    {
+        var manager = RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
+        var users = UsersOf(request, manager.Namespace);
+        PathBinder binder = null!;
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var origin = state.Nodes.Values.FirstOrDefault(
+                    node => !request.Local && node.IsReady && node.Description.Hostname == request.Hostname)
+                ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
+            binder = new PathBinder(state, origin, request.Local, manager.Time.GetUtcNow());
+            return binder.Bind(users);
+        }, http.RequestAborted);
+        await RespondAsync(http, binder.Records, binder.Warnings);
+    }
+
+    private async Task ResetAsync(HttpContext http)
+    {
+        var manager = RequireManager(http);
+        var (path, node) = (MountSources.Normalize(http.Argument("path")), http.Argument("node"));
+        if (!path.StartsWith('/'))
+            throw ApiException.Bad($"path '{path}' is not absolute: give the source of a bind mount");
+        if (node.Length == 0 && http.Request.Query.ContainsKey("node"))
+            throw ApiException.Bad("node is empty: give the name or id of a node");
+        List<PlacementRecord> rows = [];
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var now = manager.Time.GetUtcNow();
+            var reset = new PathReset(state, manager.Namespace, path, now);
+            rows = node.Length == 0 ? reset.Unbind() : reset.BindTo(Lookups.Node(state, node));
+            return PlacementRecords.Changes(state, rows, now);
+        }, http.RequestAborted);
+        await RespondAsync(http, rows, []);
+    }
+
+    private static List<PathUser> UsersOf(PathBindRequestDto request, string space)
+    {
+        var names = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (source, name) in Wire.Texts(request.Paths))
+            names[MountSources.Normalize(source)] = Math.Max(source.Length, name.Length) <= MaxPathLength
+                ? name
+                : throw ApiException.Bad($"Paths: a path is longer than {MaxPathLength} characters");
+        var users = new List<PathUser>();
+        foreach (var dto in request.Services ?? [])
+        {
+            // A slash would select the record of another namespace.
+            if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
+                throw ApiException.Bad("Services: each service needs a valid name");
+            var spec = ServiceSpecMapper.Read(dto) with { Namespace = space };
+            users.Add(new(spec, PathHomes.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source))
+                .Select(path => path with { Name = names[path.Source] })));
+        }
+        return users.Count <= MaxServices && users.Sum(user => user.Paths.Length + user.Volumes.Length) <= MaxMounts
+            ? users
+            : throw ApiException.Bad(
+                $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");
+    }
+
+    private ManagerContext RequireManager(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        ClusterLevel.Require(manager, Formats.DataSafety, "bound paths");
+        return manager;
+    }
+
+    private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> rows, IReadOnlyList<string> warnings)
+    {
+        var paths =
+            from row in rows
+            from path in row.Home?.Paths ?? []
+            select new BoundPathDto
+            {
+                Service = row.PlainName,
+                Source = path.Source,
+                Name = path.Name,
+                Node = row.Home!.Hostname,
+                Local = row.Home.NodeId == context.Node.Status.NodeId,
+                Writable = path.IsWritable,
+                Confirmed = row.Home.IsConfirmed,
+            };
+        return Respond.JsonAsync(
+            http, new BoundPathsDto { Paths = [.. paths], Warnings = warnings }, PathJson.Wire.BoundPathsDto);
+    }
+}

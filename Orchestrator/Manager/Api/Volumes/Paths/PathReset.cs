@@ -1,0 +1,74 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Manager.Api.Volumes.Paths;
+
+/// <summary>Decides <c>volume reset</c> for a host path and all paths below it. Pure.</summary>
+/// <param name="state">as the namespace sees it</param>
+/// <param name="path">normalized</param>
+internal sealed class PathReset(StateSnapshot state, string space, string path, DateTimeOffset now)
+{
+    /// <summary>Also binds services that mount the path and have no binding yet.</summary>
+    /// <returns>the changed records</returns>
+    public List<PlacementRecord> BindTo(Node node)
+    {
+        var all = Adopted(node).UnionBy(PathHomes.RecordsIn(state, space), row => row.Key).ToList();
+        var named = Named(all);
+        // Copies on several nodes hold different data, so only the unavailable ones are replaced.
+        if (named.DistinctBy(row => row.Home!.NodeId).Skip(1).Any() && named.Exists(IsLost))
+            named = named.FindAll(IsLost);
+        var rows = PathHomes.WithSharers(named, all);
+        foreach (var service in rows.Select(row => state.ServiceNamed(row.PlainName)).OfType<Service>())
+            RequireStopped(service, node);
+        return rows.ConvertAll(row => row with { Home = row.Home!.ConfirmedOn(node) });
+
+        bool IsLost(PlacementRecord row) => VolumeFailover.IsLost(state.Node(row.Home!.NodeId));
+    }
+
+    /// <summary>The next deployment binds the path again.</summary>
+    /// <returns>the changed records</returns>
+    public List<PlacementRecord> Unbind()
+    {
+        var rows = Named(PathHomes.RecordsIn(state, space));
+        if (rows.Find(row => state.ServiceNamed(row.PlainName) is not null) is { } used)
+            throw ApiException.Conflict(
+                $"path {path} belongs to service {used.PlainName}: choose its new node with --node", ErrorCodes.InUse);
+        return rows.ConvertAll(row =>
+        {
+            var kept = row.Home!.Paths.RemoveAll(one => MountSources.Overlap(one.Source, path));
+            return row with { Nodes = [], Home = kept.IsEmpty ? null : row.Home with { Paths = kept } };
+        });
+    }
+
+    private List<PlacementRecord> Named(IEnumerable<PlacementRecord> rows)
+    {
+        var named = rows.Where(row => row.Home!.Overlaps(path)).ToList();
+        return named.Count > 0
+            ? named
+            : throw ApiException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
+    }
+
+    private IEnumerable<PlacementRecord> Adopted(Node node) =>
+        from service in state.Services.Values
+        where PathHomes.Of(state, service.Spec) is null
+        let user = new PathUser(
+            service.Spec, PathHomes.HostPathsOf(service.Spec).Where(one => MountSources.Overlap(one.Source, path)))
+        where user is { Paths.IsEmpty: false, IsOptedOut: false, NeedsSeveralNodes: false }
+        select PlacementRecords.RowOf(state, service.Spec, now) with
+        {
+            Home = new PathHome { NodeId = node.Id, Paths = user.Paths },
+        };
+
+    /// <summary>What a task writes after the copy was made would be lost.</summary>
+    private void RequireStopped(Service service, Node target)
+    {
+        foreach (var task in state.TasksOf(service.Id).Values)
+            if (task.Status.State.HoldsResources() && task.NodeId is { } id && id != target.Id
+                && state.Node(id) is { IsDown: false } node)
+                throw ApiException.Conflict(
+                    $"task {state.NameOf(task)} still runs on node {node.Description.Hostname}. Stop it before you "
+                    + $"copy its data: drain the node, or run swarmnet service scale {service.Spec.Name}=0"
+                    + Namespaces.Flag(space), ErrorCodes.InUse);
+    }
+}

@@ -1,0 +1,61 @@
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Volumes.Paths;
+
+/// <summary>A service that is being deployed, with the project paths that it mounts.</summary>
+internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
+{
+    public ServiceSpec Spec => spec;
+
+    public string Key { get; } = PathHomes.KeyOf(spec);
+
+    public ImmutableArray<ProjectPath> Paths { get; } = [.. paths];
+
+    /// <summary>The names of its local volumes.</summary>
+    public ImmutableArray<string> Volumes { get; } =
+    [
+        .. VolumeMounts.Of(spec, new(""), slot: 1).Where(mount => VolumeMounts.IsLocal(mount.Mount))
+            .Select(mount => mount.Name),
+    ];
+
+    public bool IsOptedOut => ServiceOptions.VolumeFailover.Of(spec);
+
+    /// <summary>The spec does not let all tasks run on one node.</summary>
+    public bool NeedsSeveralNodes
+    {
+        get
+        {
+            var perNode = spec.Template.Placement?.MaxReplicasPerNode ?? 0;
+            if (spec.Endpoint?.Ports.Any(port => port is { Mode: PublishMode.Host, Published: > 0, PublishedEnd: 0 })
+                == true)
+                perNode = 1;
+            return spec.Mode.IsPerNode || (perNode > 0 && AutoscaleOptions.MostAtOnce(spec) > perNode);
+        }
+    }
+
+    /// <summary>Splits the services into those that paths, volumes or shared namespaces keep on one node.</summary>
+    public static IEnumerable<List<PathUser>> Groups(IEnumerable<PathUser> users)
+    {
+        var rest = users.ToList();
+        while (rest.Find(user => !user.Paths.IsEmpty) is { } first)
+        {
+            rest.Remove(first);
+            List<PathUser> group = [first];
+            for (var at = 0; at < group.Count; at++)
+            {
+                var linked = rest.ToLookup(group[at].IsLinkedTo);
+                group.AddRange(linked[true]);
+                rest = [.. linked[false]];
+            }
+            yield return group;
+        }
+    }
+
+    public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
+
+    private bool IsLinkedTo(PathUser other) =>
+        other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any() || Follows(other) || other.Follows(this);
+
+    private bool Follows(PathUser other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);
+}

@@ -1,0 +1,69 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Doctor;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>The volume checks of <c>doctor</c>. Pure.</summary>
+internal static class VolumeDiagnosis
+{
+    private const string Check = "volumes";
+    private const int MaxFindings = 20;
+
+    public static IEnumerable<Finding> Of(StateSnapshot state) => All(state).Take(MaxFindings);
+
+    private static IEnumerable<Finding> All(StateSnapshot state)
+    {
+        if (VolumeFailover.IsClusterDefault(state))
+            yield return new(Severity.Warn, Check,
+                "volume failover is enabled, as in clusters created by earlier versions",
+                "when a node is down or drained, its tasks start on other nodes with empty or stale local volumes",
+                (state.Level < Formats.Volumes ? "upgrade all managers, then run " : "")
+                + "swarmnet update --volume-failover=false");
+        var view = new VolumeView(state);
+        foreach (var volume in state.Volumes.Values.Where(volume => view.UsersOf(volume).Any()))
+            if (ProblemOf(state, view, volume) is { } finding)
+                yield return finding;
+        foreach (var finding in state.Nodes.Values.Where(node => node.IsReady).SelectMany(n => Unrecorded(state, n)))
+            yield return finding;
+    }
+
+    private static Finding? ProblemOf(StateSnapshot state, VolumeView view, Volume volume)
+    {
+        var (node, copy, name) = (state.Node(volume.NodeId), view.Describe(volume), NameOf(volume));
+        if (view.IsSuperseded(volume))
+            return new(Severity.Error, Check, $"volume {name} has a newer copy than the one on node {copy.Node}",
+                $"it was replaced after the cluster backup was taken, so task {copy.UsedBy[0]} waits", copy.Advice!);
+        if (view.IsMissing(volume))
+            return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
+                $"task {copy.UsedBy[0]} does not start without it", copy.Advice!);
+        if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty
+            && (node is not { IsDown: false } || Draining.MoveRequestOf(node) is null))
+            return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
+                $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
+                ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
+        if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
+            return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
+                "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
+        return null;
+    }
+
+    /// <summary>The cluster cannot tell whether such a copy has the newest data, so it never suggests deleting it.
+    /// </summary>
+    private static IEnumerable<Finding> Unrecorded(StateSnapshot state, Node node)
+    {
+        var host = node.Description.Hostname;
+        foreach (var found in node.Description.Volumes?.Volumes ?? [])
+            if (found.IsLocal && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
+                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } used]
+                && !state.Volumes.StartingWith($"{used.Name}/").Any(row => row.Value.Id == found.Id))
+                yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(used)}",
+                    $"tasks use Docker volume {used.EngineName} on node {used.Hostname}, which may be older after a "
+                    + "restore or an upgrade",
+                    "compare their data; to switch, scale the service to 0 and run swarmnet volume reset "
+                    + $"--node {host} --copy {found.Name} {EngineNames.Arguments(used.Name)}");
+    }
+
+    private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.PlainName);
+}

@@ -1,0 +1,139 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Backups;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Volumes.Moves;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>The cluster's local volumes. Docker's <c>/volumes</c> describes one engine, not a cluster.</summary>
+internal sealed class VolumeEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/volumes", ListAsync).Requires(Verb.Read, "volume");
+        routes.MapGet("/swarmnet/v1/volumes/{name}", InspectAsync).Requires(Verb.Read, "volume");
+        routes.MapDelete("/swarmnet/v1/volumes/{name}", RemoveAsync).Requires(Verb.Delete, "volume");
+        routes.MapPost("/swarmnet/v1/volumes/{name}/reset", ResetAsync).Requires(Verb.Update, "volume");
+        routes.MapPost("/swarmnet/v1/volumes/{name}/move", MoveAsync).Requires(Verb.Update, "volume");
+        routes.MapPost("/swarmnet/v1/volumes/{name}/move/cancel", CancelMoveAsync).Requires(Verb.Update, "volume");
+        routes.MapGet("/swarmnet/v1/volume-moves/{id}", InspectMoveAsync).Requires(Verb.Read, "volume");
+        routes.MapGet("/swarmnet/v1/nodes/{id}/volume-moves", DrainMovesAsync).Requires(Verb.Update, "node");
+    }
+
+    private Task MoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) => MoveRequests.Start(
+        state, EngineNameOf(http, manager), NodeOf(http, state, "from"),
+        NodeOf(http, state) ?? throw ApiException.Bad("node is missing: give the name or id of the target node"),
+        manager.Ids.Next(), manager.Time.GetUtcNow()));
+
+    private Task CancelMoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) =>
+        MoveRequests.Cancel(state, EngineNameOf(http, manager), NodeOf(http, state, "from"), manager.Time.GetUtcNow()));
+
+    /// <param name="decide">returns the move's own change first</param>
+    private async Task WriteMoveAsync(
+        HttpContext http, Func<ManagerContext, StateSnapshot, ImmutableArray<Change>> decide)
+    {
+        var manager = RequireMoves(http);
+        ImmutableArray<Change> changes = [];
+        await manager.UntilAcceptedAsync(state => changes = decide(manager, state), http.RequestAborted);
+        var move = (VolumeMove)changes[0].Value!;
+        var dto = VolumeMoveMapper.ToDto(move);
+        if (!move.IsCancelRequested)
+            dto.Warning = CurrentCopies.OlderNodeWarning(manager.State.Node(move.Source), move.Volumes[0]);
+        await Respond.JsonAsync(http, dto, VolumeJson.Wire.VolumeMoveDto);
+    }
+
+    private Task InspectMoveAsync(HttpContext http)
+    {
+        var move = RequireMoves(http).State.All(StoredKinds.VolumeMoves).GetValueOrDefault(http.RouteText("id"))
+            ?? throw ApiException.Missing($"volume move {http.RouteText("id")} not found");
+        return Respond.JsonAsync(http, VolumeMoveMapper.ToDto(move), VolumeJson.Wire.VolumeMoveDto);
+    }
+
+    /// <summary>Covers all namespaces, and so is only for callers who may drain the node.</summary>
+    private Task DrainMovesAsync(HttpContext http)
+    {
+        var state = RequireMoves(http).State.Unscoped;
+        return Respond.JsonAsync(
+            http, VolumeMoveMapper.DrainOf(state, Lookups.Node(state, http.RouteText("id"))),
+            VolumeJson.Wire.NodeVolumeMovesDto);
+    }
+
+    private ManagerContext RequireMoves(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        ClusterLevel.Require(manager, Formats.Pods, "volume moves");
+        return manager;
+    }
+
+    private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
+        !http.Request.Query.ContainsKey("copy") ? writes.Remove(node, http.Flag("stale"))
+        : node is null ? throw ApiException.Bad("a copy (--copy) requires its node (--node)")
+        : writes.Remove(node, onlyStale: true, http.Argument("copy")));
+
+    private Task ResetAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
+        node is not null ? writes.ResetTo(node, http.Argument("copy"))
+        : http.Request.Query.ContainsKey("copy") ? throw ApiException.Bad("a copy (--copy) requires its node (--node)")
+        : writes.Reset());
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = RequireManager(http).State;
+        var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
+        IReadOnlyList<ClusterVolumeDto> list = [.. WithBackups(state, new VolumeView(state).Describe(volumes))];
+        return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var manager = RequireManager(http);
+        var (state, name) = (manager.State, EngineNameOf(http, manager));
+        var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
+            .FirstOrDefault() ?? throw VolumeView.NotFound(name);
+        return Respond.JsonAsync(http, WithBackups(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
+    }
+
+    private IEnumerable<ClusterVolumeDto> WithBackups(StateSnapshot state, IEnumerable<ClusterVolumeDto> volumes)
+    {
+        var (backups, now) = (new BackupCatalog(state), context.Time.GetUtcNow());
+        return volumes.Select(volume => backups.StatusOf(state.Scope ?? "", volume.Name, now) is { } status
+            ? volume with { Backup = BackupMapper.Write(status) }
+            : volume);
+    }
+
+    private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)
+    {
+        var manager = RequireManager(http);
+        await manager.UntilAcceptedAsync(
+            state => decide(
+                new VolumeWrites(state, EngineNameOf(http, manager), manager.Ids.Next(), manager.Time.GetUtcNow()),
+                NodeOf(http, state)),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private static string EngineNameOf(HttpContext http, ManagerContext manager) =>
+        EngineNames.ProblemOf(manager.Namespace, http.RouteText("name")) is { } problem
+            ? throw ApiException.Bad(problem)
+            : EngineNames.Of(manager.Namespace, http.RouteText("name"));
+
+    private ManagerContext RequireManager(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        ClusterLevel.Require(manager, Formats.Volumes, "volume commands");
+        return manager;
+    }
+
+    /// <summary>An empty value is refused: from an unset shell variable it would select all nodes.</summary>
+    private static Node? NodeOf(HttpContext http, StateSnapshot state, string key = "node") =>
+        !http.Request.Query.ContainsKey(key) ? null
+        : http.Argument(key) is { Length: > 0 } node ? Lookups.Node(state, node)
+        : throw ApiException.Bad($"{key} is empty: give the name or id of a node");
+}

@@ -1,0 +1,84 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Volumes.Moves;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>Describes the volumes of a state for the API.</summary>
+internal sealed class VolumeView(StateSnapshot state)
+{
+    private readonly VolumeUsers _users = new(state);
+    private readonly InUse _inUse = new(state);
+
+    public static ApiException NotFound(string name) =>
+        ApiException.Missing($"volume {EngineNames.Plain(name)} not found");
+
+    public IEnumerable<ServiceTask> UsersOf(Volume volume) => _users.UsersOf(volume);
+
+    public bool IsMissing(Volume volume) => _users.IsMissing(volume);
+
+    public bool IsInUse(Volume volume) => UsersOf(volume).Any() || _inUse.Volumes.ServicesOf(volume).Any();
+
+    public bool IsSuperseded(Volume volume) => VolumeReference.To(volume)
+        .IsSuperseded(state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName));
+
+    public string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
+        [.. tasks.Select(state.NameOf).Distinct().Order(StringComparer.Ordinal)];
+
+    public IEnumerable<ClusterVolumeDto> Describe(IEnumerable<Volume> volumes) =>
+        volumes.GroupBy(volume => volume.Name).Select(copies => new ClusterVolumeDto
+        {
+            Name = EngineNames.Plain(copies.Key),
+            Node = copies.FirstOrDefault(copy => copy.IsBound)?.Hostname ?? "",
+            Copies =
+            [
+                .. copies.OrderBy(copy => !copy.IsActive).ThenBy(copy => copy.Hostname, StringComparer.Ordinal)
+                    .Select(Describe),
+            ],
+            Move = MoveRecords.LatestOf(state, copies.Key) is { } move ? VolumeMoveMapper.ToDto(move) : null,
+        });
+
+    public VolumeCopyDto Describe(Volume volume) => new()
+    {
+        Id = volume.Id,
+        NodeId = volume.NodeId.Value,
+        Node = volume.Hostname,
+        NodeState = state.Node(volume.NodeId) switch
+        {
+            null => "removed",
+            { IsReady: true, Spec.Availability: Availability.Drain } => "drained",
+            var node => node.Status.State.Word(),
+        },
+        EngineName = volume.EngineName,
+        State = volume.Removal.Length > 0 ? VolumeCopyDto.Removing
+            : volume.IsIncomplete ? VolumeCopyDto.Incomplete
+            : volume.IsStale ? VolumeCopyDto.Stale
+            : IsMissing(volume) ? VolumeCopyDto.Missing
+            : IsInUse(volume) ? VolumeCopyDto.InUse
+            : VolumeCopyDto.Unused,
+        PerNode = volume.IsPerNode,
+        Slots = volume.Slots,
+        UsedBy = NamesOf(UsersOf(volume)),
+        FailsOver = NamesOf(UsersOf(volume).Where(
+            task => task.OnlyNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
+        Operation = volume.Hold?.Reason,
+        CreatedAt = volume.Meta.CreatedAt,
+        Warning = Wire.OrNull(volume.Warning),
+        Advice = volume.IsActive ? AdviceFor(volume) : null,
+    };
+
+    private string? AdviceFor(Volume volume)
+    {
+        var (node, arguments) = (state.Node(volume.NodeId), EngineNames.Arguments(volume.Name));
+        if (IsSuperseded(volume))
+            return VolumeReference.To(volume).SupersededAdvice(volume.Hostname);
+        if (node is null || IsMissing(volume))
+            return VolumeAdvice.Lost(arguments);
+        return node.IsDown && !volume.Slots.IsEmpty ? VolumeAdvice.NodeDown(arguments) : null;
+    }
+}

@@ -1,0 +1,80 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Scheduling.Locality;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>Warns about mounts that will not do what a spec suggests. Pure.</summary>
+internal static class VolumeWarnings
+{
+    /// <param name="state">without the spec</param>
+    public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
+    {
+        if (!spec.Template.HasMounts())
+            yield break;
+        spec = spec with { Namespace = state.Scope ?? spec.Namespace };
+        var old = state.ServiceNamed(spec.Name);
+        foreach (var warning in StartFirstWarnings.Of(spec))
+            yield return warning;
+        if (PathHomes.Of(state, spec) is { IsConfirmed: true } home && state.Node(home.NodeId) is { } node
+            && !PlacementFit.Allows(node, spec))
+        {
+            var path = new PathLocation(state, spec, home);
+            yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
+        }
+        foreach (var anonymous in spec.Template.AllMounts().Where(mount => old is null
+            && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
+            yield return $"the volume at {anonymous.Target} has no name, so each task starts with an empty one";
+        foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(one => one.Name))
+        {
+            var previous = old?.Spec.Template.AllMounts().FirstOrDefault(
+                other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
+            if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
+                yield return VolumeDrivers.OptionsIgnored(EngineNames.Plain(name), where);
+            if (previous is null && ExcludedCopy(state, spec, name) is { } host)
+                yield return $"volume {EngineNames.Plain(name)} is on node {host}, which the service's constraints "
+                    + "exclude: its tasks cannot use that data";
+            if (VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
+                && VolumeMounts.IsSharedByReplicas(spec, mount)
+                && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous))
+                && !ServiceOptions.VolumeFailover.Of(spec))
+                yield return SharedByReplicas(state, name, EngineNames.Plain(name));
+        }
+    }
+
+    private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)
+    {
+        var wanted = VolumeDrivers.Fingerprint(mount.Volume?.Driver);
+        var isChanged = previous is not null && VolumeDrivers.Fingerprint(previous.Volume?.Driver) != wanted;
+        if (wanted == 0 && !isChanged)
+            return null; // a mount without options accepts the volume as it is
+        var hosts = state.Nodes.Values.Select(node => node.Description)
+            .Where(node => node.Volumes?.Find(name) is not null).ToArray();
+        if (hosts.Length == 0)
+            return isChanged ? "on the nodes where it exists" : null;
+        return hosts.Where(node => node.Volumes!.Find(name)!.Fingerprint != wanted).ToArray() switch
+        {
+            [] => null,
+            [var one] => $"on node {one.Hostname}",
+            var many => $"on {many.Length} nodes",
+        };
+    }
+
+    /// <returns>a host that has the volume, if no allowed node has it</returns>
+    private static string? ExcludedCopy(StateSnapshot state, ServiceSpec spec, string name)
+    {
+        var nodes = state.Nodes.Values.Where(node => node.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
+        return nodes.Exists(node => PlacementFit.Allows(node, spec))
+            ? null
+            : nodes.FirstOrDefault()?.Description.Hostname;
+    }
+
+    private static string SharedByReplicas(StateSnapshot state, string key, string name) =>
+        (state.Volumes.StartingWith($"{key}/").FirstOrDefault(row => row.Value.IsBound).Value is { } bound
+            && !VolumeFailover.IsClusterDefault(state)
+                ? $"volume {name} is on node {bound.Hostname}: all replicas run there and write to the same files"
+                : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies")
+        + $". For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
+}

@@ -1,0 +1,140 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Manager.Api.Volumes;
+
+/// <summary>Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; one instance a decision.</summary>
+/// <param name="name">as <see cref="Volume.Name"/></param>
+/// <param name="requestId">unique</param>
+internal sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
+{
+    private readonly string _shown = EngineNames.Plain(name);
+    private readonly VolumeView _view = new(state);
+    private readonly VolumeDraft _draft = new(state, now);
+
+    /// <summary>Requests the deletion of the data. A row goes when its node has confirmed the deletion.</summary>
+    /// <param name="node">null: on all nodes</param>
+    /// <param name="onlyStale">skips the incomplete copies that were kept, which may have the newest data</param>
+    /// <param name="incomplete">engine name of the one incomplete copy to delete; null for the default</param>
+    public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null)
+    {
+        var copies = _draft.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
+            .Where(copy => incomplete is not null
+                ? copy.IsIncomplete && copy.EngineName == incomplete
+                : !onlyStale || (copy.IsStale && copy is not { IsIncomplete: true, Hold: null })).ToArray();
+        if (copies.Length == 0)
+            throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
+                $"volume {_shown} has no such copy: see swarmnet volume ls");
+        if (copies.Select(new InUse(state).Volumes.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
+            throw ApiException.Conflict(refusal, ErrorCodes.InUse);
+        foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
+            if (state.Node(copy.NodeId) is not { } host)
+                _draft.Delete(copy);
+            else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+                _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
+            else
+                throw ApiException.Conflict($"volume {_shown} is on node {copy.Hostname}, which cannot remove volumes: "
+                    + "it needs this version of swarmnet");
+        return _draft.Changes;
+    }
+
+    /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>
+    public IEnumerable<Change> Reset()
+    {
+        RequireNoHold(_draft.CopiesOf(name));
+        // Tasks also wait for copies that were created by hand, which have no row yet.
+        if (_draft.CopiesOf(name).Count == 0)
+            foreach (var node in state.Nodes.Values.Where(one => one.Description.Volumes?.Find(name)?.IsLocal == true))
+                _draft.Put(_draft.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
+        if (_draft.CopiesOf(name).Count == 0)
+            throw VolumeView.NotFound(name);
+        var replaced = Replaceable();
+        Release(replaced);
+        return [.. _draft.Changes, .. Evictions(replaced)];
+    }
+
+    /// <summary>The next task starts on the copy that exists on this node. No data is deleted.</summary>
+    /// <param name="chosen">engine name of the copy; empty for the default</param>
+    public IEnumerable<Change> ResetTo(Node node, string chosen = "")
+    {
+        RequireNoHold(_draft.CopiesOf(name));
+        // An older agent reports no inventory, so the user's word has to do.
+        bool Exists(string engineName) => !node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
+            ? node.Description.RunsImages
+            : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
+        var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
+            .Append(Unrecorded(node, chosen)).Where(copy => Exists(copy.EngineName))
+            .Where(copy => chosen.Length > 0
+                ? copy.EngineName == chosen
+                : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
+            // An active copy that exists but counts as missing has just been restored by hand.
+            .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
+        if (target is null && chosen.Length > 0)
+            throw ApiException.Missing($"volume {_shown} has no copy {chosen} on node {node.Description.Hostname}");
+        if (target is not { Removal.Length: 0 })
+            throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {_shown}: create it "
+                + "there with docker volume create" + (name == _shown ? "" : $" {name}")
+                + ", and copy the data into it first");
+        var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
+        var replaced = (isBound ? active.Where(copy => copy.IsBound || !copy.Slots.IsEmpty)
+                : target.IsActive ? [] : Replaceable())
+            .Union(active.Where(copy => copy.NodeId == node.Id)).Where(copy => copy.Key != target.Key).ToArray();
+        Release(replaced);
+        _draft.PutKeepingGeneration(_draft.WithNextGeneration(target) with
+        {
+            IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, IsIncomplete = false,
+            Warning = "",
+            Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
+        });
+        return [.. _draft.Changes, .. Evictions(_view.IsMissing(target) ? [.. replaced, target] : replaced)];
+    }
+
+    /// <summary>A row for a copy that was created by hand, or that a restored state does not know.</summary>
+    private Volume Unrecorded(Node node, string engineName)
+    {
+        var row = _draft.New(name, node, requestId) with { IsStale = true };
+        return node.Description.Volumes?.Find(engineName)?.CopyOf == name ? row with { EngineName = engineName } : row;
+    }
+
+    /// <summary>If some copies are unavailable, the healthy ones of other replicas stay.</summary>
+    private Volume[] Replaceable()
+    {
+        var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        var unavailable = active.Where(copy => _view.IsMissing(copy)
+            || ((copy.IsBound || !copy.Slots.IsEmpty) && VolumeFailover.IsLost(state.Node(copy.NodeId)))).ToArray();
+        return unavailable.Length == 0
+            ? active
+            : [.. unavailable.Union(active.Where(copy => copy.Slots.IsEmpty && !_view.UsersOf(copy).Any()))];
+    }
+
+    private void Release(Volume[] copies)
+    {
+        RequireNone(copies.SelectMany(_view.UsersOf).Where(task =>
+            task.Status.State is TaskState.Starting or TaskState.Running
+            && state.Node(task.NodeId!.Value) is { IsDown: false }));
+        foreach (var copy in copies)
+            _draft.Put(copy with { IsStale = true, Slots = [] });
+    }
+
+    /// <summary>Tasks that were placed for these copies must not continue, even if their node returns.</summary>
+    private IEnumerable<Change> Evictions(Volume[] copies) => copies.SelectMany(_view.UsersOf)
+        .Where(task => task.Status.State.HoldsResources())
+        .Select(task => Change.Update(task.Evicted(new Eviction { Reason = $"volume {_shown} was reset", At = now })));
+
+    public static void RequireNoHold(IEnumerable<Volume> copies)
+    {
+        if (copies.Select(VolumeHolds.TextOf).FirstOrDefault(text => text is not null) is { } text)
+            throw ApiException.Conflict($"{text}: wait until that has finished, or cancel it", ErrorCodes.InUse);
+    }
+
+    private void RequireNone(IEnumerable<ServiceTask> users)
+    {
+        if (_view.NamesOf(users) is [var first, .. var others])
+            throw ApiException.Conflict($"volume {_shown} is in use by task {first}"
+                + (others.Length > 0 ? $" and {others.Length} more" : "")
+                + ": remove the service or scale it to 0 first", ErrorCodes.InUse);
+    }
+}

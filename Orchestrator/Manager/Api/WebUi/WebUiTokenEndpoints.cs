@@ -1,0 +1,100 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.WebUi;
+
+/// <summary>Tokens for the web UI that belong to no user. They apply to all namespaces.</summary>
+internal sealed class WebUiTokenEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/page/tokens";
+    private const int MostTokens = 1000;
+
+    private static readonly TimeSpan UsualLife = TimeSpan.FromHours(12);
+    private static readonly TimeSpan LongestLife = TimeSpan.FromDays(365);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Path, ListAsync).Requires(Verb.Read, "web-ui-token");
+        routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "web-ui-token");
+        routes.MapDelete($"{Path}/{{id}}", RemoveAsync).Requires(Verb.Delete, "web-ui-token");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var now = manager.Time.GetUtcNow();
+        IReadOnlyList<PageTokenDto> list =
+        [
+            .. manager.Store.Current.PageTokens.Values.Where(token => token.ExpiresAt > now)
+                .OrderBy(token => token.Meta.CreatedAt).Select(Write),
+        ];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListPageTokenDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
+        ClusterLevel.Require(manager, Formats.Secrets, "web UI tokens");
+        AccessRole[] roles = request.LooksOnly
+            ? [AccessRole.WebUiViewer]
+            : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
+        foreach (var role in roles)
+            RoleBindings.RequireHeld(manager.Caller, new Grant(role, Namespaces.All), "a web UI token has it");
+        var life = request.Seconds == 0 ? UsualLife : LifeOf(request.Seconds);
+        var page = context.Page ?? throw ApiException.Unavailable(
+            "the web UI is not served on this host: see --ui-addr");
+        var now = manager.Time.GetUtcNow();
+        var token = AccessToken.Create(manager.Ids);
+        var kept = new PageToken
+        {
+            Id = token.Id,
+            Meta = ObjectMeta.New(now),
+            Digest = token.Digest(),
+            ExpiresAt = now + life,
+            LooksOnly = request.LooksOnly,
+        };
+        await manager.UntilAcceptedAsync(state =>
+        {
+            PageToken[] ended = [.. state.PageTokens.Values.Where(one => one.ExpiresAt <= now)];
+            return state.PageTokens.Count - ended.Length < MostTokens
+                ? [.. ended.Select(Change.Delete), Change.Create(kept)]
+                : throw ApiException.Conflict($"the limit of {MostTokens} web UI tokens is reached: revoke some");
+        }, http.RequestAborted);
+        var dto = Write(kept);
+        (dto.Address, dto.Fingerprint) = ($"{page.Address}#token={token.Reveal()}", page.Fingerprint());
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.PageTokenDto);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var id = http.RouteText("id");
+        await context.RequireManager(http).UntilAcceptedAsync(
+            state => state.PageTokens.TryGetValue(id, out var token)
+                ? [Change.Delete(token)]
+                : throw ApiException.Missing($"web UI token {id} not found"),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private static TimeSpan LifeOf(long seconds) => seconds > 0 && seconds <= LongestLife.TotalSeconds
+        ? TimeSpan.FromSeconds(seconds)
+        : throw ApiException.Bad(
+            $"Seconds: a token's lifetime must be from 1 second to {LongestLife.TotalDays:0} days");
+
+    private static PageTokenDto Write(PageToken token) => new()
+    {
+        Id = token.Id,
+        LooksOnly = token.LooksOnly,
+        CreatedAt = token.Meta.CreatedAt,
+        ExpiresAt = token.ExpiresAt,
+    };
+}

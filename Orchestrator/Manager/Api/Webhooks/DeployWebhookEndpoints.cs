@@ -1,0 +1,50 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Webhooks;
+
+/// <summary>Manages deploy webhooks. <see cref="DeployWebhookHandler"/> serves their calls.</summary>
+internal sealed class DeployWebhookEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/service-hooks", ListAsync).Requires(Verb.Read, "deploy-webhook");
+        routes.MapPost("/service-hooks/create", CreateAsync).Requires(Verb.Create, "deploy-webhook");
+        routes.MapDelete("/service-hooks/{id}", RemoveAsync).Requires(Verb.Delete, "deploy-webhook");
+    }
+
+    /// <summary>Of all services, or of the one that is named.</summary>
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        var service = http.Argument("service") is { Length: > 0 } name ? Lookups.Service(state, name) : null;
+        IReadOnlyList<ServiceHookDto> list =
+        [
+            .. state.ServiceHooks.Values.Where(hook => service is null || hook.ServiceId == service.Id)
+                .Select(hook => WebhookMapper.Write(hook, state)),
+        ];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListServiceHookDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var (hook, secret) = await DeployWebhookWrites.CreateAsync(
+            manager, http.Argument("service"), http.RequestAborted);
+        var answer = WebhookMapper.Write(hook, manager.State);
+        answer.Path = DeployWebhookHandler.PathOf(secret);
+        answer.Address = context.HookAddress;
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, answer, WireJson.Default.ServiceHookDto);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await DeployWebhookWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+}

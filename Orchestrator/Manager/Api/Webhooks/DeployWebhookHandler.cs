@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Images;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Manager.Api.Webhooks;
+
+/// <summary>
+/// Answers who calls a service's hook. Whoever has no secret is told nothing, not even that there are hooks. The path
+/// is a secret, so it is in no message.
+/// </summary>
+internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger logger)
+{
+    /// <summary>Bytes. The body is only read to recognize notifications that are not pushes.</summary>
+    public const int MostOfBody = 256 * 1024;
+
+    /// <summary>Of one hook: a burst, then one in so many seconds.</summary>
+    private const int Burst = 10;
+    private const int SecondsForOne = 6;
+
+    private readonly ConcurrentDictionary<HookId, TokenBucket> _rates = new();
+
+    public static string PathOf(string secret) => WebhookAuthenticator.Prefix + secret;
+
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes.MapPost(PathOf("{secret}"), UpdateAsync).Requires(Verb.Update, "service-image");
+
+    /// <summary>Replaces <see cref="RequestGate"/>, which logs and traces paths.</summary>
+    public async Task HandleErrorsAsync(HttpContext http, RequestDelegate next)
+    {
+        try
+        {
+            await next(http);
+        }
+        catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
+        {
+            var expected = RequestGate.ToApiError(e);
+            if (expected is null)
+                LogFailed(e);
+            await Respond.ErrorAsync(http, expected ?? new ApiException(
+                StatusCodes.Status500InternalServerError, "internal error: the daemon's log has the details"));
+        }
+        catch (OperationCanceledException)
+        {
+            // The client is gone: nobody is left to answer.
+        }
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var hook = http.Features.GetRequiredFeature<ServiceHook>();
+        manager.Audit?.Name = manager.State.Service(hook.ServiceId)?.Spec.Name;
+        // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
+        if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
+        {
+            var spec = (manager.State.Service(hook.ServiceId) ?? throw NotFound()).Spec;
+            await Respond.JsonAsync(http, new ServiceHookAnswerDto
+            {
+                Service = spec.Name, Image = spec.Template.Container.Image,
+                Warning = "ignored: the notification is not about an image push",
+            }, WireJson.Default.ServiceHookAnswerDto);
+            return;
+        }
+        if (!_rates.GetOrAdd(hook.Id, _ => new TokenBucket(Burst, 1.0 / SecondsForOne, manager.Time)).TryTake())
+        {
+            http.Response.Headers.RetryAfter = SecondsForOne.ToString(CultureInfo.InvariantCulture);
+            throw new ApiException(StatusCodes.Status429TooManyRequests,
+                $"this webhook was called too often: the limit is {60 / SecondsForOne} calls per minute");
+        }
+        var answer = await new ImageUpdate(manager, context.Registries).RunAsync(
+            hook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
+        LogUpdated(hook.Id, answer.Service, answer.Image, answer.Changed);
+        await Respond.JsonAsync(http, answer, WireJson.Default.ServiceHookAnswerDto);
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext http)
+    {
+        if (http.Request.ContentLength > MostOfBody)
+            throw TooLarge();
+        var body = new byte[(http.Request.ContentLength ?? MostOfBody) + 1];
+        var length = await http.Request.Body.ReadAtLeastAsync(
+            body, body.Length, throwOnEndOfStream: false, http.RequestAborted);
+        return length > MostOfBody ? throw TooLarge() : body.AsMemory(0, length);
+    }
+
+    private static ApiException TooLarge() =>
+        new(StatusCodes.Status413PayloadTooLarge, $"the body is larger than the limit of {MostOfBody} bytes");
+
+    /// <summary>An empty one is a variable that was not set, and must not be taken for a call without it.</summary>
+    private static string Argument(HttpContext http, string name) =>
+        http.Argument(name) is { Length: > 0 } given ? given
+        : !http.Request.Query.ContainsKey(name) ? ""
+        : throw ApiException.Bad($"{name} is empty: is a variable unset? Omit {name}= to update the service to the "
+            + "current digest of its own tag");
+
+    public static ApiException NotFound() => ApiException.Missing("page not found");
+
+    [LoggerMessage(Level = LogLevel.Information,
+        Message = "deploy webhook {Hook} was called: service {Service} has image {Image} (changed: {Changed})")]
+    private partial void LogUpdated(HookId hook, string service, string image, bool changed);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "a deploy webhook call failed")]
+    private partial void LogFailed(Exception error);
+}

@@ -1,0 +1,46 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Webhooks;
+
+/// <summary>Secret addresses through which others update a service: makes, finds and removes them.</summary>
+internal static class DeployWebhookWrites
+{
+    /// <summary>Of one service.</summary>
+    private const int MostHooks = 20;
+
+    /// <returns>the hook, and the secret that leads to it</returns>
+    public static async Task<(ServiceHook Hook, string Secret)> CreateAsync(
+        ManagerContext manager, string service, CancellationToken ct)
+    {
+        ClusterLevel.Require(manager, Formats.Hooks, "deploy webhooks");
+        var token = AccessToken.Create(manager.Ids);
+        var hook = new ServiceHook
+        {
+            Id = HookId.From(token.Id),
+            Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
+            ServiceId = Lookups.Service(manager.State, service).Id,
+            Hash = token.Digest(),
+        };
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var target = Lookups.Service(state, hook.ServiceId.Value);
+            return state.ServiceHooks.Values.Count(other => other.ServiceId == target.Id) < MostHooks
+                ? [Change.Create(hook), Change.Require(target)]
+                : throw ApiException.Conflict($"service {target.Spec.Name} has {MostHooks} deploy webhooks, which is "
+                    + "the limit: remove one first");
+        }, ct);
+        return (hook, token.Reveal());
+    }
+
+    public static Task RemoveAsync(ManagerContext manager, string id, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.ServiceHook(state, id))], ct);
+
+    /// <returns>null: nobody has this secret, or its service is gone</returns>
+    public static ServiceHook? Find(StateSnapshot state, AccessToken secret) =>
+        state.ServiceHooks.TryGetValue(secret.Id, out var hook) && secret.Fits(hook.Hash)
+            && state.Service(hook.ServiceId) is not null
+            ? hook
+            : null;
+}

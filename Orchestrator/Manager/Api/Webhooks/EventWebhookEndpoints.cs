@@ -1,0 +1,72 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Webhooks;
+
+/// <summary>Addresses outside that are told of events. Docker has nothing like it.</summary>
+internal sealed class EventWebhookEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/hooks", ListAsync).Requires(Verb.Read, "event-webhook");
+        routes.MapPost("/hooks/create", CreateAsync).Requires(Verb.Create, "event-webhook");
+        routes.MapGet("/hooks/{id}", InspectAsync).Requires(Verb.Read, "event-webhook");
+        routes.MapGet("/hooks/{id}/deliveries", DeliveriesAsync).Requires(Verb.Read, "event-webhook");
+        routes.MapPost("/hooks/{id}/redeliver", RedeliverAsync).Requires(Verb.Update, "event-webhook");
+        routes.MapDelete("/hooks/{id}", RemoveAsync).Requires(Verb.Delete, "event-webhook");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        IReadOnlyList<HookDto> list =
+            [.. context.RequireManager(http).State.Hooks.Values.Select(WebhookMapper.Write)];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListHookDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
+        var isSigned = WebhookMapper.TargetOf(spec) == HookTarget.Http;
+        var made = isSigned && string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
+        var id = HookId.From(manager.Ids.Next());
+        var hook = WebhookMapper.Read(spec with { Secret = made ?? spec.Secret }, id, manager.State);
+        await EventWebhookWrites.CreateAsync(manager, hook, http.RequestAborted);
+        await Respond.JsonAsync(
+            http, StatusCodes.Status201Created, new HookCreateResponseDto { Id = id.Value, Secret = made },
+            WireJson.Default.HookCreateResponseDto);
+    }
+
+    private Task InspectAsync(HttpContext http) =>
+        Respond.JsonAsync(http, WebhookMapper.Write(Find(http)), WireJson.Default.HookDto);
+
+    private Task DeliveriesAsync(HttpContext http) => Respond.JsonAsync(
+        http, WebhookMapper.WriteDeliveries(Find(http).Progress), WireJson.Default.IReadOnlyListHookDeliveryDto);
+
+    private Task RedeliverAsync(HttpContext http)
+    {
+        var (manager, name) = (context.RequireManager(http), http.RouteText("id"));
+        var sending = (http.Place("place"), http.Place("from")) switch
+        {
+            ({ } place, null) => EventWebhookWrites.SendAgainAsync(manager, name, place, http.RequestAborted),
+            (null, { } from) => EventWebhookWrites.GoBackAsync(manager, name, from, http.RequestAborted),
+            _ => throw ApiException.Bad(
+                "specify either 'place' (the cursor of one event) or 'from' (the cursor to redeliver from)"),
+        };
+        return sending.ThenEmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await EventWebhookWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private Hook Find(HttpContext http) => Lookups.Hook(context.RequireManager(http).State, http.RouteText("id"));
+}

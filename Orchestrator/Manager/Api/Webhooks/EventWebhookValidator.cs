@@ -1,0 +1,72 @@
+using System.Net;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Events;
+
+namespace Orchestrator.Manager.Api.Webhooks;
+
+/// <summary>Refuses hooks that could never tell anybody anything.</summary>
+internal static class EventWebhookValidator
+{
+    private const int LongestUrl = 2000;
+    private const int MostPatterns = 100;
+
+    /// <exception cref="ApiException">says what is wrong and where</exception>
+    public static void Check(Hook hook)
+    {
+        SpecValidator.Name(hook.Name);
+        Target(hook);
+        if (hook.Events.IsEmpty)
+            throw ApiException.Bad("Events: at least one is required, such as task.failed or service.*, or * for all");
+        if (hook.Events.Length > MostPatterns || hook.Filters.Length > MostPatterns)
+            throw ApiException.Bad($"Events, Filters: more than the limit of {MostPatterns} of each");
+        foreach (var pattern in hook.Events)
+            if (EventPattern.ProblemOf(pattern) is { } problem)
+                throw ApiException.Bad($"Events: {problem}");
+        ListFilters.Validate(hook.Filters, EventFilter.Keys);
+        if (hook.Target != HookTarget.Http && hook.Secret.Length > 0)
+            throw ApiException.Bad("Secret: events for NATS, Slack and plugins are not signed: remove the secret");
+        if (hook.Target == HookTarget.Http && !SigningSecret.IsOne(hook.Secret))
+            throw ApiException.Bad("Secret: expected whsec_ followed by a base64-encoded key of 24 to 64 bytes. To "
+                + "generate one: echo \"whsec_$(openssl rand -base64 32)\"");
+    }
+
+    private static void Target(Hook hook)
+    {
+        if (hook.Url.Length > LongestUrl)
+            throw ApiException.Bad($"Url: expected a URL of at most {LongestUrl} characters");
+        if (hook.Nats is not null && hook.Target != HookTarget.Nats)
+            throw ApiException.Bad("Nats: these settings require a nats:// or tls:// URL");
+        if (hook.Nats is { } nats)
+        {
+            foreach (var server in NatsValidator.Servers(hook.Url))
+                Host(hook, server);
+            NatsValidator.Check(nats);
+        }
+        else if (hook.Target != HookTarget.Plugin)
+            Address(hook);
+    }
+
+    private static void Address(Hook hook)
+    {
+        if (!Uri.TryCreate(hook.Url, UriKind.Absolute, out var url)
+            || url.Scheme is not ("http" or "https") || url.Host.Length == 0 || url.Port == 0)
+            throw ApiException.Bad("Url: expected a URL such as https://HOST/PATH, nats://HOST:4222 or plugin://NAME");
+        if (url.UserInfo.Length > 0)
+            throw ApiException.Bad("Url: a username and password in the URL are not sent: remove them. The receiver "
+                + "authenticates the sender by the signature");
+        Host(hook, url);
+    }
+
+    /// <summary>Only addresses are checked here. A name is resolved and checked for each connection.</summary>
+    private static void Host(Hook hook, Uri url)
+    {
+        if (!hook.AllowsLocal && IPAddress.TryParse(url.IdnHost.Trim('[', ']'), out var address)
+            && LocalAddresses.KindOf(address, []) is { } kind)
+            throw ApiException.Bad($"Url: {address} is {kind}, which points to the manager itself or its local link. "
+                + "If that is intended, use --allow-local");
+    }
+}

@@ -1,0 +1,35 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Manager.Leader;
+
+namespace Orchestrator.Manager.Clustering;
+
+/// <summary>Starts a CA rotation before the cluster's CA expires, while this manager leads.</summary>
+internal sealed partial class CaExpiryLoop(
+    StateStore store, IProposer proposer, TimeProvider time, IdSource ids, ILogger logger)
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMinutes(10);
+
+    /// <summary>Until cancelled.</summary>
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("rotation of the expiring CA", store, time, logger).RunAsync(CheckAsync, ct);
+
+    /// <summary>A node that cannot follow is no obstacle here: the rotation waits for it, and names it.</summary>
+    public async Task<NextStep> CheckAsync(CancellationToken ct)
+    {
+        var now = time.GetUtcNow();
+        if (store.Current is not { Level: >= Formats.Teams, Cluster: { } cluster }
+            || CaRotations.BeginIfExpiring(cluster, now, ids) is not { } next)
+            return new(Period);
+        var change = Change.Update(next with { Meta = next.Meta.Touched(now) });
+        if (!(await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
+            return NextStep.Retry;
+        LogBegun(logger, CaRotations.RenewalPeriod.Days);
+        return new(Period);
+    }
+
+    [LoggerMessage(LogLevel.Warning, "the cluster's CA expires within {Days} days: rotating to a generated CA. The "
+        + "join tokens will change. Take a new backup afterwards")]
+    private static partial void LogBegun(ILogger logger, int days);
+}

@@ -1,0 +1,94 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Collections;
+using Orchestrator.Manager.Leader;
+using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
+
+namespace Orchestrator.Manager.Clustering;
+
+/// <summary>Makes managers of the nodes that are to be managers, and of nobody else. For one time of office.</summary>
+/// <param name="node">leads for as long as the loop runs</param>
+/// <param name="proposer">fenced by that leadership</param>
+internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProposer proposer, ILogger logger)
+{
+    /// <summary>Looks this often: connections and progress of learners change without a sign.</summary>
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
+
+    private readonly MembershipChanges _changes = new(node);
+
+    private SortedMap<Node>? _settledRows;
+    private Membership? _settledMembers;
+    private string _waiting = "";
+
+    /// <summary>Ends only when cancelled: with the leadership.</summary>
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("managers", store, node.Time, logger).RunAsync(StepAsync, ct);
+
+    private async Task<NextStep> StepAsync(CancellationToken ct)
+    {
+        var view = ManagerView.Of(node.Status, store.Current.Nodes);
+        try
+        {
+            await DoAsync(ManagerDecider.Next(view), ct);
+            return await WriteAddressesAsync(view, ct) ? new(Period) : NextStep.Retry;
+        }
+        catch (MembershipException e)
+        {
+            LogNotDone(e.Message);
+            return NextStep.Retry;
+        }
+    }
+
+    private async Task DoAsync(ManagerStep? step, CancellationToken ct)
+    {
+        var waiting = (step as ManagerStep.Wait)?.Why ?? "";
+        if (waiting.Length > 0 && waiting != _waiting)
+            LogWaiting(waiting);
+        _waiting = waiting;
+        if (step is ManagerStep.Promote promoted)
+        {
+            await _changes.PromoteAsync(promoted.Member.Id, ct);
+            LogPromoted(promoted.Member.Node, promoted.Member.Id);
+        }
+        else if (step is ManagerStep.Remove removed)
+        {
+            await _changes.RemoveAsync(removed.Member.Id, force: false, ct);
+            LogRemoved(removed.Member.Node, removed.Member.Id, removed.Why);
+        }
+        else if (step is ManagerStep.HandOver)
+        {
+            LogHandsOver();
+            await _changes.TransferLeadershipAsync(MemberId.None, ct);
+        }
+    }
+
+    private async Task<bool> WriteAddressesAsync(ManagerView view, CancellationToken ct)
+    {
+        if (ReferenceEquals(view.Nodes, _settledRows) && ReferenceEquals(view.Membership, _settledMembers))
+            return true;
+        var rows = ManagerRows.Differing(view, node.Time.GetUtcNow());
+        if (rows.IsEmpty)
+        {
+            (_settledRows, _settledMembers) = (view.Nodes, view.Membership);
+            return true;
+        }
+        var changes = rows.Select(Change.Update).ToArray();
+        return (await proposer.ProposeAsync(Transaction.Of(changes), ct)).Accepted;
+    }
+
+    [LoggerMessage(LogLevel.Information, "Node {Node} is now a voting manager, as member {Member}")]
+    private partial void LogPromoted(string node, MemberId member);
+
+    [LoggerMessage(LogLevel.Information, "Node {Node} (member {Member}) was removed from the Raft group: {Why}")]
+    private partial void LogRemoved(string node, MemberId member, string why);
+
+    [LoggerMessage(LogLevel.Information, "This manager is being demoted: transferring leadership first")]
+    private partial void LogHandsOver();
+
+    [LoggerMessage(LogLevel.Warning, "Managers: {Why}")]
+    private partial void LogWaiting(string why);
+
+    [LoggerMessage(LogLevel.Warning, "Managers: a membership change failed, retrying: {Why}")]
+    private partial void LogNotDone(string why);
+}

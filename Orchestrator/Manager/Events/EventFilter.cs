@@ -1,0 +1,33 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Events;
+
+/// <summary>Which events a client wants: all keys must fit, for each key one of its values.</summary>
+/// <param name="tasks">also of tasks, which Docker has none of: its clients get them only when they name them</param>
+internal sealed class EventFilter(FilterSet filters, bool tasks)
+{
+    private const string Task = "task";
+
+    /// <summary>The cluster's event types, and those that only a Docker engine emits.</summary>
+    private static readonly string[] Kinds =
+        [.. StoredKinds.WithEvents.Select(kind => kind.Name), "container", "image", "daemon"];
+
+    public static readonly string[] Keys = ["type", "event", "scope", "label", .. Kinds];
+
+    /// <summary>What is about no object goes to all who have not asked for certain types or actions.</summary>
+    public bool Fits(EventDto one) =>
+        (one.Type != Task || tasks || filters["type"].Contains(Task) || filters[Task].Count > 0)
+        && filters.Any("type", type => type == one.Type)
+        && filters.Any("event", action => action == one.Action)
+        && filters.Any("scope", scope => scope == one.Scope)
+        && (one.Type == EventMapper.Daemon
+            || (filters.Labels("label", one.Actor.Attributes)
+                && Kinds.All(kind => filters.Any(kind, value => kind == one.Type
+                    ? Names(value, one.Actor)
+                    : one.Type == Task && one.Actor.Attributes.GetValueOrDefault(kind) == value))));
+
+    private static bool Names(string value, EventActorDto actor) =>
+        actor.Id.StartsWith(value, StringComparison.Ordinal)
+        || actor.Attributes.GetValueOrDefault("name", "").StartsWith(value, StringComparison.Ordinal);
+}

@@ -1,0 +1,43 @@
+using Orchestrator.Control;
+using Orchestrator.Control.Autoscaling.Forecasting;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+
+namespace Orchestrator.Manager.Leader.Autoscaling;
+
+/// <summary>
+/// The leader's loop that refreshes forecasts, so that reading the history never delays a decision. It sleeps while no
+/// service uses prediction.
+/// </summary>
+internal sealed class ForecastLoop(StateStore store, IUsageHistory history, TimeProvider time)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
+
+    private readonly ForecastCache _cache = new(history);
+    private readonly Signal _missed = new(time);
+
+    /// <summary>Thread-safe. The first call for a service starts its forecasts.</summary>
+    public int Floor(ReconcileContext context, Service service)
+    {
+        var floor = _cache.FloorAt(context.Now, context.State, service);
+        if (floor is null)
+            _missed.Set();
+        return floor ?? 0;
+    }
+
+    public string Describe(ReconcileContext context, Service service) => _cache.Describe(context.Now, service);
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await (_cache.Services.Count == 0 ? _missed.WaitAsync(ct) : _missed.WaitAsync(Interval, ct));
+            foreach (var service in _cache.Services)
+            {
+                ct.ThrowIfCancellationRequested();
+                _cache.Refresh(store.Current, service, time.GetUtcNow());
+                await Task.Yield();
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Leader.Backups;
+
+/// <summary>The leader's loop: proposes the decisions about runs, and owns one worker for each run's step.</summary>
+internal sealed partial class BackupLoop(BackupContext context, ILogger log)
+{
+    /// <summary>Each step is a restic process on the group's node.</summary>
+    private const int MaxStepsOfGroup = 4;
+
+    private static readonly TimeSpan ActiveInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ScheduleInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Backups become overdue, and runs expire, without a change of the state.</summary>
+    private static readonly TimeSpan LongestSleep = TimeSpan.FromSeconds(10);
+
+    private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
+
+    private readonly WatchLoop _loop = new("backups", context.Store, context.Time, log);
+    private readonly Dictionary<string, Step> _steps = new(StringComparer.Ordinal);
+    private long _scheduledAt;
+
+    private DateTimeOffset Now => context.Time.GetUtcNow();
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        try
+        {
+            await _loop.RunAsync(AdvanceAsync, ct);
+        }
+        finally
+        {
+            foreach (var step in _steps.Values)
+                using (step.Life)
+                    await step.Work;
+        }
+    }
+
+    private async Task<NextStep> AdvanceAsync(CancellationToken ct)
+    {
+        var schedules = context.Time.GetElapsedTime(_scheduledAt) >= ScheduleInterval;
+        if (schedules)
+        {
+            _scheduledAt = context.Time.GetTimestamp();
+            foreach (var due in BackupScheduler.Decide(context.Store.Current, Now, context.Ids.Next))
+                await _loop.TryProposeAsync(context.Proposer, due, ct);
+        }
+        var changes = BackupPlanner.Decide(context.Store.Current, Now, _steps.ContainsKey);
+        var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
+        if (await SuperviseAsync(ct) || hasAdvanced)
+            return new(hasAdvanced ? TimeSpan.Zero : ActiveInterval);
+        return new(schedules ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
+    }
+
+    private TimeSpan? IdleTime(StateSnapshot state)
+    {
+        var policies = state.All(StoredKinds.BackupPolicies);
+        if (policies.IsEmpty && state.All(StoredKinds.BackupRuns).IsEmpty)
+            return null;
+        var left = policies.Values.Min(BackupScheduler.DueAt) - Now;
+        return left < LongestSleep ? left : LongestSleep;
+    }
+
+    /// <returns>whether any run is unfinished</returns>
+    private async Task<bool> SuperviseAsync(CancellationToken ct)
+    {
+        var runs = context.Store.Current.All(StoredKinds.BackupRuns);
+        foreach (var (id, step) in _steps.ToArray())
+            if (step.Work.IsCompleted)
+            {
+                step.Life.Dispose();
+                _steps.Remove(id);
+            }
+            else if (runs.GetValueOrDefault(id) is not { Error.Length: 0 })
+                await step.Life.CancelAsync();
+        foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_steps.ContainsKey(run.Id)))
+        {
+            if (run.Group.Length > 0
+                && _steps.Keys.Count(id => runs.GetValueOrDefault(id)?.Group == run.Group) >= MaxStepsOfGroup)
+                continue;
+            var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            _steps[run.Id] = new Step(life, WorkAsync(run, life.Token));
+        }
+        return runs.Values.Any(run => !run.IsOver);
+    }
+
+    private async Task WorkAsync(BackupRun run, CancellationToken ct)
+    {
+        await Task.Yield();
+        try
+        {
+            await new BackupWorker(context, run.Id, run.Phase).RunAsync(ct);
+        }
+        catch (OperationCanceledException) when (ct.IsCancellationRequested)
+        {
+            // The run was cancelled, or the leadership has ended.
+        }
+        catch (ProposalException e)
+        {
+            LogNotWritten(log, e.Message);
+        }
+        catch (Exception e)
+        {
+            // The limit of attempts ends the run.
+            LogFailed(log, run.Subject, e);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "the state of a backup could not be written, retrying: {Why}")]
+    private static partial void LogNotWritten(ILogger log, string why);
+
+    [LoggerMessage(LogLevel.Error, "a step of the backup or restore of {Subject} failed")]
+    private static partial void LogFailed(ILogger log, string subject, Exception e);
+
+    private sealed record Step(CancellationTokenSource Life, Task Work);
+}

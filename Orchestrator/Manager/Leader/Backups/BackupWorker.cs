@@ -1,0 +1,127 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Leader.Backups;
+
+/// <param name="Self">the leader's node</param>
+internal sealed record BackupContext(
+    StateStore Store, IProposer Proposer, INodeStreams Streams, TimeProvider Time, IdSource Ids, NodeId Self);
+
+/// <summary>Executes the step of one phase of a run, and stores its progress and result.</summary>
+internal sealed class BackupWorker(BackupContext context, string id, BackupPhase phase)
+{
+    /// <summary>The attempts together outlast <see cref="ResticStreamRequest.Lease"/>.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxLockDelay = TimeSpan.FromMinutes(2);
+
+    /// <summary>The lock of a process on another host becomes stale after 30 minutes.</summary>
+    private static readonly TimeSpan LockLimit = TimeSpan.FromMinutes(35);
+
+    /// <summary>While tasks are stopped, and for pruning, which the next backup repeats.</summary>
+    private static readonly TimeSpan ShortLockLimit = TimeSpan.FromSeconds(30);
+
+    private volatile ResticReport? _progress;
+    private IReadOnlyList<VolumeSnapshots> _listings = [];
+
+    /// <summary>Makes one attempt. The loop starts another worker if the run is still in this phase.</summary>
+    /// <exception cref="ProposalException">a write may have been lost</exception>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        if (Find(context.Store.Current) is not { } run)
+            return;
+        if (!BackupPlanner.MayAttempt(run))
+        {
+            await FinishAsync(new ResticResult { Error = Interrupted(run) }, ct);
+            return;
+        }
+        await UpdateAsync(latest => latest with { Attempts = latest.Attempts + 1, Waiting = "" }, ct);
+        try
+        {
+            await FinishAsync(await OutwaitLocksAsync(run, ct), ct);
+        }
+        catch (BackupRunException e)
+        {
+            await FinishAsync(new ResticResult { Error = Clean(e.Message) }, ct);
+        }
+        catch (Exception e) when (e is NodeStreamException or IOException)
+        {
+            await UpdateAsync(latest => latest with { Waiting = OnNode(run, e.Message) }, ct);
+            await Task.Delay(RetryDelay, context.Time, ct);
+        }
+    }
+
+    private static string Interrupted(BackupRun run) =>
+        (run.Waiting.Length > 0 ? run.Waiting : "the run was interrupted by a change of leader")
+        + (run.Phase == BackupPhase.Importing ? ". The command may have read a part of the dump" : "");
+
+    /// <summary>The text comes from a task or a server, and is printed on terminals.</summary>
+    public static string Clean(string text) => string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
+
+    private string OnNode(BackupRun run, string message) =>
+        context.Store.Current.Node(run.NodeId ?? context.Self) is { } node
+            ? Clean($"node {node.Description.Hostname}: {message}")
+            : "the node was removed";
+
+    private async Task<ResticResult> OutwaitLocksAsync(BackupRun run, CancellationToken ct)
+    {
+        var limit = phase == BackupPhase.Pruning || run.StoppedAt is not null ? ShortLockLimit : LockLimit;
+        var start = context.Time.GetTimestamp();
+        for (var delay = TimeSpan.FromSeconds(1); ; delay = delay * 2 < MaxLockDelay ? delay * 2 : MaxLockDelay)
+        {
+            var result = await ExecuteAsync(run, ct);
+            if (!result.IsLocked || context.Time.GetElapsedTime(start) + delay > limit)
+                return result.Error.Length > 0 ? result with { Error = OnNode(run, result.Error) } : result;
+            await UpdateAsync(latest => latest with { Waiting = "the repository is locked" }, ct);
+            await Task.Delay(delay, context.Time, ct);
+        }
+    }
+
+    private async Task<ResticResult> ExecuteAsync(BackupRun run, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var attempt = new BackupStep(context, context.Store.Current, run, report => _progress = report);
+        _listings = attempt.Listings;
+        var step = attempt.RunAsync(life.Token);
+        try
+        {
+            while (await Task.WhenAny(step, Task.Delay(ProgressInterval, context.Time, CancellationToken.None)) != step)
+                if (_progress is { BytesDone: > 0 } report)
+                    await UpdateAsync(latest => latest with
+                    {
+                        BytesDone = report.BytesDone, BytesTotal = report.BytesTotal, Waiting = "",
+                    }, ct);
+            return await step;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await ((Task)step).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private BackupRun? Find(StateSnapshot state) =>
+        state.All(StoredKinds.BackupRuns).GetValueOrDefault(id) is { } run && run.Phase == phase
+        && BackupPlanner.HasStep(run)
+            ? run
+            : null;
+
+    private Task FinishAsync(ResticResult result, CancellationToken ct) => WriteAsync(
+        (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).After(result, _listings), ct);
+
+    private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) =>
+        WriteAsync((_, run) => change(run) is var next && next == run ? [] : [Change.Update(next)], ct);
+
+    private async Task WriteAsync(Func<StateSnapshot, BackupRun, ImmutableArray<Change>> decide, CancellationToken ct)
+    {
+        while (context.Store.Current is var state && Find(state) is { } run
+            && decide(state, run) is { IsEmpty: false } changes)
+        {
+            var transaction = Transaction.Of(changes.AsSpan()) with { At = context.Time.GetUtcNow() };
+            if ((await context.Proposer.ProposeAsync(transaction, ct)).Accepted)
+                return;
+            await Task.Delay(TimeSpan.FromMilliseconds(50), context.Time, ct);
+        }
+    }
+}

@@ -1,0 +1,100 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Core.Primitives.Tunnels;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Leader.Backups;
+
+/// <summary>Runs a dump or restore command in a task. Its failures are <see cref="BackupRunException"/>s.</summary>
+internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, ImmutableArray<string> command)
+{
+    private const int MaxErrorLength = 400;
+
+    private string _errors = "";
+
+    /// <summary>Returns only if the command has written something and exited with 0.</summary>
+    public async Task ExportAsync(ResticExchange.Sink output, CancellationToken ct)
+    {
+        await using var stream = await OpenAsync(hasInput: false, ct);
+        await using var channel = new TaskChannel(stream, stream, ct);
+        if (await ReadAsync(channel, output, ct) == 0)
+            throw BackupRunException.Conflict("the command wrote nothing to its standard output");
+    }
+
+    /// <param name="restore">writes the dump; after an error the command is killed, and sees no end of input</param>
+    public async Task<ResticResult> ImportAsync(
+        Func<ResticExchange.Sink, CancellationToken, Task<ResticResult>> restore, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        await using var stream = await OpenAsync(hasInput: true, ct);
+        await using var channel = new TaskChannel(stream, stream, ct);
+        var reading = ReadAsync(channel, (_, _) => Task.CompletedTask, life.Token);
+        try
+        {
+            var result = await restore(SendAsync, ct);
+            if (result.Error.Length > 0)
+                return result;
+            await channel.SendAsync(TaskFrame.Of(TaskFrameKind.End), ct).AsTask()
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await reading;
+            // Some clients, such as psql, exit with 0 after errors.
+            return _errors.Trim() is { Length: > 0 } errors
+                ? result with { Warning = BackupWorker.Clean($"the command's standard error ends with: {errors}") }
+                : result;
+        }
+        catch (OperationCanceledException) when (channel.Ended.IsCancellationRequested && !ct.IsCancellationRequested)
+        {
+            await reading;
+            throw BackupRunException.Conflict("the command exited before it had read the whole dump");
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task SendAsync(ReadOnlyMemory<byte> data, CancellationToken token)
+        {
+            for (var sent = 0; sent < data.Length; sent += TaskFrame.MaxPayloadBytes)
+                await channel.SendAsync(
+                    new(TaskFrameKind.Data, data.Slice(sent, Math.Min(TaskFrame.MaxPayloadBytes, data.Length - sent))),
+                    token);
+        }
+    }
+
+    private Task<NodeStream> OpenAsync(bool hasInput, CancellationToken ct) => streams.OpenAsync(
+        task.NodeId!.Value, new ExecStreamRequest { TaskId = task.Id, Command = command, Stdin = hasInput }, ct);
+
+    /// <returns>the number of bytes of standard output</returns>
+    private async Task<long> ReadAsync(TaskChannel channel, ResticExchange.Sink output, CancellationToken ct)
+    {
+        for (long bytes = 0; ;)
+            switch (await ReceiveAsync(channel, ct))
+            {
+                case { Kind: TaskFrameKind.Data } frame:
+                    bytes += frame.Payload.Length;
+                    await output(frame.Payload, ct);
+                    break;
+                case { Kind: TaskFrameKind.Stderr } frame:
+                    _errors += frame.Text;
+                    _errors = _errors[Math.Max(0, _errors.Length - MaxErrorLength)..];
+                    break;
+                case { Kind: TaskFrameKind.Exit } frame:
+                    return frame.Number == 0 ? bytes : throw BackupRunException.Conflict(
+                        $"the command exited with code {frame.Number}: {_errors.Trim()}".TrimEnd(':', ' '));
+            }
+    }
+
+    private static async Task<TaskFrame> ReceiveAsync(TaskChannel channel, CancellationToken ct)
+    {
+        try
+        {
+            return await channel.ReceiveAsync(ct);
+        }
+        catch (TaskAccessException e)
+        {
+            throw e.Failure == TaskFailure.Unavailable
+                ? new NodeStreamException($"the command was interrupted: {e.Message}")
+                : BackupRunException.Conflict($"the command failed: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Leader.Backups;
+
+/// <summary>The manager's end of a restic stream.</summary>
+internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
+{
+    /// <summary>Longer than the agent's lease, so that restic has stopped before the manager gives up.</summary>
+    private static readonly TimeSpan SilenceLimit = ResticStreamRequest.Lease * 1.5;
+
+    public delegate Task Sink(ReadOnlyMemory<byte> data, CancellationToken ct);
+
+    /// <summary>Produces the data to back up. If it throws, no snapshot is saved.</summary>
+    public Func<Sink, CancellationToken, Task>? Input { get; init; }
+
+    /// <summary>Receives the restored data.</summary>
+    public Sink? Output { get; init; }
+
+    public Action<ResticReport>? Progress { get; init; }
+
+    /// <exception cref="NodeStreamException">the node is unavailable</exception>
+    /// <exception cref="IOException">the connection was lost</exception>
+    public async Task<ResticResult> RunAsync(NodeId node, ResticStreamRequest request, CancellationToken ct)
+    {
+        await using var stream = await streams.OpenAsync(node, request, ct);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var turn = new SemaphoreSlim(1);
+        var (result, heartbeats, input) = (ReceiveAsync(stream, life.Token), SendHeartbeatsAsync(), SendInputAsync());
+        try
+        {
+            // A failure of the connection is left to the receiver, which may still get restic's own error.
+            if (await Task.WhenAny(result, input) == input && input.Exception?.InnerException is not IOException)
+                await input;
+            return await result;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await Task.WhenAll(result, heartbeats, input).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task SendAsync(ResticInput frame)
+        {
+            await turn.WaitAsync(life.Token);
+            try
+            {
+                await FrameStream.WriteFrameAsync(stream, frame, life.Token);
+            }
+            finally
+            {
+                turn.Release();
+            }
+        }
+
+        async Task SendHeartbeatsAsync()
+        {
+            while (true)
+            {
+                await Task.Delay(ResticStreamRequest.HeartbeatInterval, time, life.Token);
+                await SendAsync(new ResticInput());
+            }
+        }
+
+        async Task SendInputAsync()
+        {
+            if (Input is null)
+                return;
+            await Input((data, _) => SendAsync(new ResticInput { Data = data }), life.Token);
+            await SendAsync(new ResticInput { IsEnd = true });
+        }
+    }
+
+    /// <summary>Every failure becomes the result's error.</summary>
+    public async Task<ResticResult> TryAsync(NodeId node, ResticStreamRequest request, CancellationToken ct)
+    {
+        try
+        {
+            return await RunAsync(node, request, ct);
+        }
+        catch (Exception e) when (e is NodeStreamException or IOException)
+        {
+            return new ResticResult { Error = $"cannot run restic: {e.Message}" };
+        }
+    }
+
+    private async Task<ResticResult> ReceiveAsync(NodeStream stream, CancellationToken ct)
+    {
+        while (true)
+        {
+            var report = await ReadAsync(stream, ct);
+            if (report.Result is { } result)
+                return result;
+            Progress?.Invoke(report);
+            if (!report.Data.IsEmpty && Output is { } output)
+                await output(report.Data, ct);
+        }
+    }
+
+    private async Task<ResticReport> ReadAsync(NodeStream stream, CancellationToken ct)
+    {
+        using var silence = new CancellationTokenSource(SilenceLimit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, silence.Token);
+        try
+        {
+            return await FrameStream.ReadFrameAsync<ResticReport>(
+                stream, ResticStreamRequest.MaxFrameBytes, either.Token)
+                ?? throw new IOException("the node closed the connection");
+        }
+        catch (Exception e) when (e is InvalidDataException
+            || (e is OperationCanceledException && !ct.IsCancellationRequested))
+        {
+            throw new IOException(e is InvalidDataException ? e.Message : "the node stopped responding", e);
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>Owns the running <see cref="AcmeWork"/>: one job for a host, and a limited number in all.</summary>
+internal sealed partial class AcmeJobs(CertificateContext context, ILogger logger) : IAsyncDisposable
+{
+    public const int MaxJobs = 16;
+
+    /// <summary>Checks start only while fewer jobs run, so that they never keep an order waiting.</summary>
+    private const int MaxJobsForChecks = 8;
+
+    private static readonly TimeSpan ShortestRecheck = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LongestRecheck = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan PauseAfterError = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(10);
+
+    private readonly Dictionary<string, Job> _jobs = new(StringComparer.Ordinal);
+    private readonly SemaphoreSlim _registration = new(1);
+    private Dictionary<string, DateTimeOffset> _rechecks = new(StringComparer.Ordinal);
+
+    public IEnumerable<Task> Running => _jobs.Values.Select(job => job.Task);
+
+    /// <summary>Forgets finished jobs. Call it before reading the state, which then has their results.</summary>
+    public void Collect()
+    {
+        foreach (var (host, job) in _jobs.Where(job => job.Value.Task.IsCompleted).ToArray())
+        {
+            _jobs.Remove(host);
+            job.Life.Dispose();
+        }
+    }
+
+    /// <summary>Cancels the jobs that the state has overtaken, and starts those of its plan.</summary>
+    /// <returns>when a recheck is due next</returns>
+    public async Task<DateTimeOffset?> FollowAsync(StateSnapshot state, CertificatePlan plan, CancellationToken ct)
+    {
+        var (settings, rows) = (CertificateSources.SettingsOf(state), state.All(StoredKinds.Certificates));
+        foreach (var (host, job) in _jobs)
+            if (job.SettingsVersion != settings.Meta.Version
+                || rows.GetValueOrDefault(host)?.Source != CertificateSource.Acme)
+                await job.Life.CancelAsync();
+        if (ServedCertificates.AccountOf(state) is not { } account)
+            return null;
+        var (work, now) = (new AcmeWork(context, settings, account, _registration, logger), context.Now);
+        foreach (var row in plan.Orders)
+            Start(row, MaxJobs, life => OrderAsync(work, row, life));
+        foreach (var row in plan.RenewalChecks)
+            Start(row, MaxJobsForChecks, life => work.CheckRenewalAsync(row, life));
+        _rechecks = plan.Unreachable.ToDictionary(
+            row => row.Host, row => _rechecks.GetValueOrDefault(row.Host, now + ShortestRecheck),
+            StringComparer.Ordinal);
+        foreach (var row in plan.Unreachable.Where(row => _rechecks[row.Host] <= now))
+            if (Start(row, MaxJobsForChecks, life => work.RecheckAsync(row, life)))
+                _rechecks[row.Host] = now.AddTicks(
+                    Math.Clamp((now - row.Failure!.At).Ticks / 10, ShortestRecheck.Ticks, LongestRecheck.Ticks));
+        return _rechecks.Values.Where(at => at > now).Min(at => (DateTimeOffset?)at);
+
+        bool Start(DomainCertificate row, int limit, Func<CancellationToken, Task> run)
+        {
+            if (_jobs.Count >= limit || _jobs.ContainsKey(row.Host))
+                return false;
+            var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            _jobs[row.Host] = new Job(RunAsync(row.Host, run, life.Token), life, settings.Meta.Version);
+            return true;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var job in _jobs.Values)
+            await job.Life.CancelAsync();
+        await Task.WhenAll(Running);
+        Collect();
+        _registration.Dispose();
+    }
+
+    private async Task OrderAsync(AcmeWork work, DomainCertificate row, CancellationToken ct)
+    {
+        if (await work.OrderAsync(row, ct) is { } error)
+            LogFailed(logger, row.Host, error);
+    }
+
+    /// <summary>Never fails: no response of a CA may stop the daemon.</summary>
+    private async Task RunAsync(string host, Func<CancellationToken, Task> run, CancellationToken ct)
+    {
+        await Task.Yield();
+        var pause = PauseAfterError;
+        try
+        {
+            await run(ct);
+            return;
+        }
+        catch (ProposalException e)
+        {
+            LogNotStored(logger, host, e.Message);
+        }
+        catch (Exception e)
+        {
+            if (!ct.IsCancellationRequested)
+                LogUnexpected(logger, host, e);
+            pause = PauseAfterBug;
+        }
+        await Task.Delay(pause, context.Time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [LoggerMessage(LogLevel.Warning, "cannot get a certificate for {Host}: {Error}")]
+    private static partial void LogFailed(ILogger logger, string host, string error);
+
+    [LoggerMessage(LogLevel.Debug, "cannot store the progress of the certificate for {Host}, retrying: {Error}")]
+    private static partial void LogNotStored(ILogger logger, string host, string error);
+
+    [LoggerMessage(LogLevel.Error, "unexpected error with the certificate for {Host}, retrying in 10 minutes")]
+    private static partial void LogUnexpected(ILogger logger, string host, Exception error);
+
+    private sealed record Job(Task Task, CancellationTokenSource Life, ulong SettingsVersion);
+}

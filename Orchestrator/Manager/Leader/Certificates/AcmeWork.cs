@@ -1,0 +1,227 @@
+using System.Net;
+using System.Security.Cryptography;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Security;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>The work for one host that needs the network. It stores each step, so it may be cancelled anywhere.
+/// </summary>
+/// <param name="registration">shared by all hosts: an account is registered once</param>
+internal sealed partial class AcmeWork(
+    CertificateContext context, AcmeSettings settings, AcmeAccount account, SemaphoreSlim registration, ILogger logger)
+{
+    /// <summary>How long a failing self-check delays an order. NAT or split DNS can make it fail for good.</summary>
+    public static readonly TimeSpan SelfCheckPatience = TimeSpan.FromSeconds(20);
+
+    private const int MaxChainLength = 24 * 1024;
+    private const int WriteAttempts = 10;
+
+    private static readonly TimeSpan SelfCheckPeriod = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromMinutes(3);
+
+    /// <summary>One attempt. It ends with a stored certificate or a stored failure.</summary>
+    /// <returns>the error, or null</returns>
+    public async Task<string?> OrderAsync(DomainCertificate row, CancellationToken ct)
+    {
+        await WaitForGatewayAsync(row.Host, ct);
+        using var limit = new CancellationTokenSource(AttemptTimeout, context.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        AcmeException error;
+        try
+        {
+            await AttemptAsync(row, either.Token);
+            return null;
+        }
+        catch (AcmeException e)
+        {
+            error = e;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            error = new($"the CA did not complete the order within {AttemptTimeout.Minutes} minutes")
+            {
+                IsTransient = true,
+            };
+        }
+        catch (Exception e) when (e is not ProposalException && !ct.IsCancellationRequested)
+        {
+            LogUnexpected(logger, row.Host, e);
+            error = new($"unexpected {e.GetType().Name}: see the leader's log") { IsTransient = true };
+        }
+        // The client cannot tell a cancelled job from a timeout, and the former is not a failure.
+        ct.ThrowIfCancellationRequested();
+        // The CA has lost the account. The next attempt registers the key again.
+        if (error.Type == "accountDoesNotExist" && StoredAccount is { } stored)
+            await context.ProposeAsync([Change.Update(stored with { Url = "" })], ct);
+        var hint = error.IsValidation ? await CheckAsync(row.Host, ct) : null;
+        await UpdateAsync(row.Host, stored => CertificateRows.Failed(stored, error, hint, settings, context.Now), ct);
+        return error.Message;
+    }
+
+    public async Task CheckRenewalAsync(DomainCertificate row, CancellationToken ct)
+    {
+        AcmeResponse? response = null;
+        try
+        {
+            using var connection = new AcmeConnection(context.CreateHandler(settings), context.Time);
+            using var key = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
+            if (RenewalWindows.IdOf(row.Current!) is { } id)
+                response = await (await OpenAsync(connection, key, ct)).ReadRenewalInfoAsync(id, ct);
+        }
+        catch (AcmeException)
+        {
+            // The certificate keeps its renewal time.
+        }
+        await UpdateAsync(row.Host, stored => stored.Current != row.Current
+            ? null
+            : stored with { Current = RenewalWindows.Apply(stored, response, context.Random(), context.Now) }, ct);
+    }
+
+    /// <summary>Ends the backoff if the domain now leads to the gateway.</summary>
+    public async Task RecheckAsync(DomainCertificate row, CancellationToken ct)
+    {
+        if (await CheckAsync(row.Host, ct) is null)
+            await UpdateAsync(row.Host, stored => stored.Failure is { IsUnreachable: true } failure
+                ? stored with { Failure = failure with { RetryAt = context.Now, IsUnreachable = false } }
+                : null, ct);
+    }
+
+    private AcmeAccount? StoredAccount =>
+        context.Store.Current.All(StoredKinds.AcmeAccounts).GetValueOrDefault(account.Key) is { } stored
+        && stored.Thumbprint == account.Thumbprint ? stored : null;
+
+    private async Task AttemptAsync(DomainCertificate row, CancellationToken ct)
+    {
+        if (CertificateSources.AcmeRefusal(settings, row.Host) is { } refusal)
+            throw new AcmeException(refusal);
+        var order = row.Order;
+        using var connection = new AcmeConnection(context.CreateHandler(settings), context.Time);
+        using var accountKey = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
+        var client = await OpenAsync(connection, accountKey, ct);
+        await RegisterAsync(client, ct);
+        if (order is null)
+        {
+            var replaces = client.HasRenewalInfo && row.Current is { } old && old.Origin == settings.DirectoryUrl
+                && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
+            if (!await UpdateAsync(row.Host, stored => stored.Order is null && stored.Current == row.Current
+                ? CertificateRows.Attempting(stored, context.Now)
+                : null, ct))
+                return;
+            using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+            order = new AcmeOrder
+            {
+                DirectoryUrl = settings.DirectoryUrl,
+                Url = await client.CreateOrderAsync(row.Host, replaces, row.Failure?.Count ?? 0, ct),
+                PrivateKey = key.ExportPkcs8PrivateKeyPem(),
+            };
+            // An order that is not stored is never finalized, so it never yields a second certificate.
+            if (!await UpdateAsync(row.Host, stored => stored.Order is null ? stored with { Order = order } : null, ct))
+                return;
+        }
+        var issued = Read(row.Host, order, await client.CompleteAsync(row.Host, order, ct)) with
+        {
+            RenewalCheckAt = client.HasRenewalInfo ? context.Now : null,
+        };
+        // A request to renew may have dropped the order meanwhile.
+        await UpdateAsync(row.Host, stored =>
+            stored.Order == order || (stored.Order is null && stored.Current == row.Current)
+                ? CertificateRows.Issued(stored, issued)
+                : null, ct);
+    }
+
+    private async Task<AcmeClient> OpenAsync(AcmeConnection connection, ECDsa key, CancellationToken ct) =>
+        new(connection, await AcmeClient.ReadDirectoryAsync(connection, settings.DirectoryUrl, ct), key, context.Time);
+
+    private async Task RegisterAsync(AcmeClient client, CancellationToken ct)
+    {
+        await registration.WaitAsync(ct);
+        try
+        {
+            var stored = StoredAccount ?? throw new AcmeException("the ACME account was replaced");
+            var next = await client.RegisterAsync(settings, stored, ct);
+            if (next.Email != settings.Email && await TryUpdateContactAsync(client, ct))
+                next = next with { Email = settings.Email };
+            if (next != stored)
+                await context.ProposeAsync([Change.Update(next with { Meta = next.Meta.Touched(context.Now) })], ct);
+        }
+        finally
+        {
+            registration.Release();
+        }
+    }
+
+    /// <summary>Certificates do not depend on the contact. The next order tries again.</summary>
+    private async Task<bool> TryUpdateContactAsync(AcmeClient client, CancellationToken ct)
+    {
+        try
+        {
+            await client.UpdateContactAsync(settings.Email, ct);
+            return true;
+        }
+        catch (AcmeException e) when (e.Type != "accountDoesNotExist")
+        {
+            LogContactKept(logger, e.Message);
+            return false;
+        }
+    }
+
+    private IssuedCertificate Read(string host, AcmeOrder order, string chain)
+    {
+        var now = context.Now;
+        if (chain.Length > MaxChainLength || PemBundle.ParseText(chain).Certificates is not [var leaf, .. var issuers])
+            throw new AcmeException("the CA sent no usable certificate chain") { IsTransient = true };
+        if (leaf.PublicKey != PemBundle.ParseText(order.PrivateKey).Keys[0].PublicKey
+            || !leaf.Names.Any(name => DomainName.Covers(name, host)))
+            throw new AcmeException("the CA sent a certificate for another key or name");
+        if (leaf.NotAfter <= now)
+            throw new AcmeException("the CA sent an expired certificate: check the leader's clock");
+        var issued = leaf.ToIssued(CertificateSource.Acme, issuers, order.PrivateKey);
+        // A short certificate that is backdated would otherwise be due at once.
+        var halfway = now + (leaf.NotAfter - now) / 2;
+        return issued with
+        {
+            Origin = order.DirectoryUrl, RenewAt = issued.RenewAt < halfway ? halfway : issued.RenewAt,
+        };
+    }
+
+    private async Task WaitForGatewayAsync(string host, CancellationToken ct)
+    {
+        var until = context.Now + SelfCheckPatience;
+        while (await CheckAsync(host, ct) is not null && context.Now < until)
+            await Task.Delay(SelfCheckPeriod, context.Time, ct);
+    }
+
+    private Task<string?> CheckAsync(string host, CancellationToken ct) => context.CheckChallenge(
+        host, account.Thumbprint,
+        [
+            .. context.Store.Current.Nodes.Values
+                .Select(node => IPAddress.TryParse(node.Status.Address, out var address) ? address : null)
+                .OfType<IPAddress>(),
+        ], ct);
+
+    /// <param name="change">returns null if the row has moved on</param>
+    /// <returns>whether the change was stored</returns>
+    private async Task<bool> UpdateAsync(
+        string host, Func<DomainCertificate, DomainCertificate?> change, CancellationToken ct)
+    {
+        for (var attempt = 0; attempt < WriteAttempts; attempt++)
+        {
+            if (context.Store.Current.All(StoredKinds.Certificates).GetValueOrDefault(host)
+                is not { Source: CertificateSource.Acme } row || change(row) is not { } next)
+                return false;
+            if (await context.ProposeAsync([Change.Update(next with { Meta = next.Meta.Touched(context.Now) })], ct))
+                return true;
+        }
+        throw new ProposalException(ProposalFailure.Overloaded, $"the certificate of {host} keeps being modified");
+    }
+
+    [LoggerMessage(LogLevel.Warning, "cannot send --acme-email to the CA, which keeps the previous address: {Error}")]
+    private static partial void LogContactKept(ILogger logger, string error);
+
+    [LoggerMessage(LogLevel.Error, "unexpected error in the order for {Host}")]
+    private static partial void LogUnexpected(ILogger logger, string host, Exception error);
+}

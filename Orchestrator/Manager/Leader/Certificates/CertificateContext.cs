@@ -1,0 +1,21 @@
+using System.Net;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <param name="Random">in [0, 1); called from several threads</param>
+internal sealed record CertificateContext(
+    StateStore Store, IProposer Proposer, TimeProvider Time, Func<double> Random)
+{
+    /// <summary>Given a host, the account's thumbprint and the nodes' addresses: see <see cref="ChallengeCheck"/>.
+    /// </summary>
+    public required Func<string, string, IPAddress[], CancellationToken, Task<string?>> CheckChallenge { get; init; }
+
+    public required Func<AcmeSettings, HttpMessageHandler> CreateHandler { get; init; }
+
+    public DateTimeOffset Now => Time.GetUtcNow();
+
+    /// <exception cref="ProposalException">the changes may or may not be applied later</exception>
+    public async Task<bool> ProposeAsync(IEnumerable<Change> changes, CancellationToken ct) =>
+        (await Proposer.ProposeAsync(new Transaction { Changes = [.. changes], At = Now }, ct)).Accepted;
+}

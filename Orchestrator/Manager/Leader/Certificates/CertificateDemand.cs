@@ -1,0 +1,43 @@
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>What the services want for one host. Pure.</summary>
+/// <param name="Own">set if the source is a secret</param>
+internal sealed record CertificateDemand(string Namespace, CertificateSource Source, OwnCertificate? Own)
+{
+    /// <summary>
+    /// By host. If services share a host, a secret wins over ACME, and ACME over the internal CA. Among secrets, the
+    /// certificate that expires last wins. The oldest service determines the namespace.
+    /// </summary>
+    public static SortedDictionary<string, CertificateDemand> Of(StateSnapshot state)
+    {
+        var demands = new SortedDictionary<string, CertificateDemand>(StringComparer.Ordinal);
+        foreach (var service in state.Services.Values.Where(one => GatewayOptions.Domains.IsSet(one.Spec))
+            .OrderBy(one => one.Meta.CreatedAt))
+            foreach (var host in CertificateSources.HostsOf(service.Spec))
+            {
+                var source = CertificateSources.Of(state, service, host);
+                if (source == CertificateSource.None)
+                    continue;
+                var demand = new CertificateDemand(service.Namespace, source,
+                    source == CertificateSource.Secret ? OwnCertificates.Find(state, service.Spec, host) : null);
+                if (!demands.TryGetValue(host, out var other)
+                    || (other.Namespace == demand.Namespace && demand.IsBetterThan(other)))
+                    demands[host] = demand;
+            }
+        return demands;
+    }
+
+    private bool IsBetterThan(CertificateDemand other) =>
+        Rank > other.Rank || Own?.Certificate?.NotAfter > other.Own?.Certificate?.NotAfter;
+
+    private int Rank => Own?.Certificate is not null ? 3 : Source switch
+    {
+        CertificateSource.Secret => 2,
+        CertificateSource.Acme => 1,
+        CertificateSource.Internal or CertificateSource.None => 0,
+    };
+}

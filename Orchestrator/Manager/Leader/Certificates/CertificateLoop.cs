@@ -1,0 +1,129 @@
+using System.Security.Cryptography;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Security;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>Carries out each <see cref="CertificatePlan"/> while this manager leads.</summary>
+internal sealed partial class CertificateLoop(CertificateContext context, ILogger logger)
+{
+    /// <summary>Changes in one transaction; a row has at most about 60 KB.</summary>
+    private const int BatchSize = 16;
+
+    private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(1);
+
+    /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
+    private static readonly TimeSpan LongestSleep = TimeSpan.FromMinutes(10);
+
+    private static readonly StoredKind[] DemandKinds =
+        [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
+
+    private static readonly TableSet PlanTables =
+        new(Table.Certificates, Table.AcmeAccounts, Table.InternalCas, Table.Namespaces);
+
+    private SortedDictionary<string, CertificateDemand>? _demands;
+    private StateSnapshot _state = StateSnapshot.Empty;
+
+    /// <summary>Until cancelled.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        await using var jobs = new AcmeJobs(context, logger);
+        await new WatchLoop("certificates", context.Store, context.Time, logger).RunAsync(async life =>
+        {
+            try
+            {
+                return await StepAsync(jobs, life);
+            }
+            catch (Exception e) when (e is not ProposalException
+                && (e is not OperationCanceledException || !life.IsCancellationRequested))
+            {
+                // Every leader has the same state, so an exception would end one daemon after another.
+                LogUnexpected(logger, e);
+                return new(PauseAfterBug);
+            }
+        }, ct);
+    }
+
+    private async Task<NextStep> StepAsync(AcmeJobs jobs, CancellationToken ct)
+    {
+        jobs.Collect();
+        var state = context.Store.Current;
+        if (_demands is null || ChangesDemand(state))
+            _demands = CertificateDemand.Of(state);
+        _state = state;
+        var plan = new CertificatePlan(state, _demands, context.Now);
+        var recheckAt = await jobs.FollowAsync(state, plan, ct);
+        Change[] changes = [.. KeysAndSignatures(state, plan).Take(BatchSize), .. plan.Changes];
+        // A refusal means that a row has changed, which starts the next step.
+        foreach (var batch in changes.Chunk(BatchSize))
+            await context.ProposeAsync(batch, ct);
+        var dueAt = plan.DueAt is null || recheckAt < plan.DueAt ? recheckAt : plan.DueAt;
+        TimeSpan? sleep = dueAt - context.Now is { } left
+            ? TimeSpan.FromTicks(Math.Clamp(left.Ticks, TimeSpan.TicksPerMillisecond, LongestSleep.Ticks))
+            : null;
+        return new(sleep, NeedsStep, jobs.Running);
+    }
+
+    private IEnumerable<Change> KeysAndSignatures(StateSnapshot state, CertificatePlan plan)
+    {
+        var now = context.Now;
+        if (ServedCertificates.AccountOf(state) is null && (plan.Orders.Any() || plan.RenewalChecks.Count > 0))
+            yield return Change.Create(
+                AcmeSignatures.NewAccount(CertificateSources.SettingsOf(state).DirectoryUrl, now));
+        if (plan.Signatures.Count == 0)
+            yield break;
+        if (state.All(StoredKinds.InternalCas).GetValueOrDefault(InternalCa.OnlyKey) is not { } ca)
+        {
+            yield return Change.Create(InternalAuthority.Create(now));
+            yield break;
+        }
+        foreach (var row in plan.Signatures)
+            yield return Change.Update(
+                Sign(ca, row, CertificateSources.SettingsOf(state), now) with { Meta = row.Meta.Touched(now) });
+    }
+
+    /// <returns>the row with a certificate or a failure</returns>
+    private static DomainCertificate Sign(
+        InternalCa ca, DomainCertificate row, AcmeSettings settings, DateTimeOffset now)
+    {
+        try
+        {
+            using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+            return CertificateRows.Issued(row, PemCertificate.Parse(InternalAuthority.Issue(ca, row.Host, key, now))
+                .ToIssued(CertificateSource.Internal, [], key.ExportPkcs8PrivateKeyPem()));
+        }
+        catch (Exception e) when (e is ArgumentException or CryptographicException or InvalidDataException)
+        {
+            var error = new AcmeException($"the internal CA cannot sign the certificate: {e.Message}");
+            return CertificateRows.Failed(row, error, null, settings, now);
+        }
+    }
+
+    private bool NeedsStep(StateChange change)
+    {
+        var state = context.Store.Current; // the change's snapshot may be older than the last step's
+        if (PlanTables.IsAffectedBy(change) || ChangesDemand(state))
+            return true;
+        _state = state; // an old snapshot would keep its tasks in memory
+        return false;
+    }
+
+    private bool ChangesDemand(StateSnapshot state) =>
+        DemandKinds.SelectMany(kind => kind.ChangedKeys(_state, state)).Any(key => ChangesDemand(key, state));
+
+    private bool ChangesDemand(ChangedKey key, StateSnapshot state)
+    {
+        if (key.Table != Table.Services)
+            return key.Table == Table.AcmeSettings || (key.Table == Table.Secrets && _demands is not { Count: 0 });
+        return HasDomains(_state) || HasDomains(state);
+
+        bool HasDomains(StateSnapshot one) =>
+            one.Services.GetValueOrDefault(key.Key) is { } service && GatewayOptions.Domains.IsSet(service.Spec);
+    }
+
+    [LoggerMessage(LogLevel.Error, "unexpected error with certificates, retrying in 1 minute")]
+    private static partial void LogUnexpected(ILogger logger, Exception error);
+}

@@ -1,0 +1,182 @@
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>What the leader has to do about certificates in one state at one time. Pure.</summary>
+internal sealed class CertificatePlan
+{
+    /// <summary>For each namespace. Let's Encrypt allows the whole account 300 orders in the same time.</summary>
+    public const int MaxAttempts = 100;
+
+    public const int MaxAttemptsAtOtherCa = 1000;
+
+    /// <summary>For each namespace, and for all removed namespaces together.</summary>
+    public const int MaxUnused = 500;
+
+    /// <summary>Attempts of a due renewal in one window that do not wait for the namespace's limit.</summary>
+    private const int FreeRenewalAttempts = 5;
+
+    /// <summary>No early retry follows this many orders in an hour: Let's Encrypt allows five failures.</summary>
+    private const int MaxAttemptsPerHour = 4;
+
+    private static readonly TimeSpan KeptAfterExpiry = TimeSpan.FromDays(7);
+
+    private readonly DateTimeOffset _now;
+    private readonly AcmeSettings _settings;
+    private readonly Dictionary<string, int> _attempts = new(StringComparer.Ordinal);
+    private readonly List<DomainCertificate> _orders = [];
+
+    /// <param name="demands">of this state</param>
+    public CertificatePlan(
+        StateSnapshot state, SortedDictionary<string, CertificateDemand> demands, DateTimeOffset now)
+    {
+        (_now, _settings) = (now, CertificateSources.SettingsOf(state));
+        var rows = state.All(StoredKinds.Certificates);
+        foreach (var row in rows.Values)
+            _attempts[row.Namespace] =
+                _attempts.GetValueOrDefault(row.Namespace) + CertificateRows.RecentAttempts(row, now).Count();
+        foreach (var (host, demand) in demands)
+        {
+            var old = rows.GetValueOrDefault(host);
+            var next = CertificateRows.Following(
+                old ?? new DomainCertificate { Host = host, Meta = ObjectMeta.New(now) }, demand, _settings, now);
+            if (old is null)
+                Changes.Add(Change.Create(next));
+            else if (next != old)
+                Update(next);
+            else
+                AddWork(old);
+        }
+        foreach (var unused in rows.Values.Where(row => !demands.ContainsKey(row.Host)).GroupBy(row =>
+            row.Namespace.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(row.Namespace)
+                ? row.Namespace
+                : null))
+            Retire(unused, hasNamespace: unused.Key is not null);
+    }
+
+    /// <summary>Independent of each other. A changed row gets its work in the next plan.</summary>
+    public List<Change> Changes { get; } = [];
+
+    /// <summary>Rows that need a certificate from the internal CA.</summary>
+    public List<DomainCertificate> Signatures { get; } = [];
+
+    /// <summary>Renewals first, then the namespaces with the fewest recent attempts.</summary>
+    public IEnumerable<DomainCertificate> Orders =>
+        _orders.OrderByDescending(IsRenewal).ThenBy(row => _attempts[row.Namespace]);
+
+    /// <summary>Rows whose renewal information is due.</summary>
+    public List<DomainCertificate> RenewalChecks { get; } = [];
+
+    /// <summary>Rows in backoff that may retry as soon as their domain reaches the gateway.</summary>
+    public List<DomainCertificate> Unreachable { get; } = [];
+
+    /// <summary>When the same state has another plan; null for never.</summary>
+    public DateTimeOffset? DueAt { get; private set; }
+
+    private void AddWork(DomainCertificate row)
+    {
+        if (row.Source == CertificateSource.Internal)
+        {
+            if (!CertificateRows.NeedsCertificate(row, _now))
+                WakeAt(row.Current!.RenewAt);
+            else if (row.Failure?.RetryAt > _now)
+                WakeAt(row.Failure.RetryAt);
+            else
+                Signatures.Add(row);
+        }
+        else if (row.Source == CertificateSource.Acme && CertificateSources.AcmeRefusal(_settings, row.Host) is null)
+        {
+            if (CertificateRows.NeedsOrder(row, _settings, _now))
+            {
+                if (CertificateSources.StagingRefusal(_settings, row, _now) is null)
+                    AddOrder(row);
+                else
+                    WakeAt(row.Current!.NotAfter);
+                return;
+            }
+            WakeAt(row.Current!.RenewAt);
+            if (row.Current.Origin != _settings.DirectoryUrl)
+                return;
+            if (row.Current.RenewalCheckAt <= _now)
+                RenewalChecks.Add(row);
+            else
+                WakeAt(row.Current.RenewalCheckAt);
+        }
+    }
+
+    private void AddOrder(DomainCertificate row)
+    {
+        if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
+        {
+            WakeAt(failure.RetryAt);
+            if (!failure.IsUnreachable)
+                return;
+            if (row.Attempts.Length >= MaxAttemptsPerHour
+                && row.Attempts[^MaxAttemptsPerHour].AddHours(1) is var allowedAt && allowedAt > _now)
+                WakeAt(allowedAt);
+            else
+                Unreachable.Add(row);
+            return;
+        }
+        var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
+        if (_attempts[row.Namespace] < limit || row.Order is not null
+            || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < FreeRenewalAttempts))
+        {
+            _orders.Add(row);
+            return;
+        }
+        WakeAt(_now + TimeSpan.FromMinutes(1));
+        if (CertificateRows.AtLimit(row, limit, _now) is var next && next != row)
+            Update(next);
+    }
+
+    private bool IsRenewal(DomainCertificate row) =>
+        row.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
+
+    private void Retire(IEnumerable<DomainCertificate> rows, bool hasNamespace)
+    {
+        var kept = 0;
+        // Ordered certificates are the hardest to replace.
+        foreach (var old in rows.OrderByDescending(row => row.Current?.Source == CertificateSource.Acme)
+            .ThenByDescending(row => row.Current?.NotAfter))
+        {
+            var next = CertificateRows.Unused(old);
+            if (!hasNamespace && next.Spare is { } spare)
+                next = next with { Current = spare, Spare = null };
+            var end = hasNamespace ? EndOf(next, hasRoom: kept < MaxUnused)
+                // A namespace that is created again would otherwise run into the CA's limit for duplicates.
+                : kept < MaxUnused && next.Current is { Source: CertificateSource.Acme } ordered ? ordered.NotAfter
+                : null;
+            if (!(end > _now))
+            {
+                Changes.Add(Change.Delete(old));
+                continue;
+            }
+            kept++;
+            WakeAt(end);
+            if (next != old)
+                Update(next);
+        }
+    }
+
+    /// <summary>Until when an unused row is kept.</summary>
+    private static DateTimeOffset? EndOf(DomainCertificate row, bool hasRoom)
+    {
+        var expiry = row.Current?.NotAfter;
+        // A row with recent attempts stays, or removing services would reset the namespace's limit.
+        DateTimeOffset?[] ends =
+        [
+            row.Attempts.IsEmpty ? null : row.Attempts[^1] + CertificateRows.AttemptWindow,
+            // A private CA may issue certificates that last until the year 9999.
+            !hasRoom ? null : expiry < DateTimeOffset.MaxValue - KeptAfterExpiry ? expiry + KeptAfterExpiry : expiry,
+            hasRoom ? row.Failure?.RetryAt : null,
+        ];
+        return ends.Max();
+    }
+
+    private void Update(DomainCertificate row) =>
+        Changes.Add(Change.Update(row with { Meta = row.Meta.Touched(_now) }));
+
+    private void WakeAt(DateTimeOffset? time) => DueAt = DueAt is null || time < DueAt ? time : DueAt;
+}

@@ -1,0 +1,138 @@
+using Orchestrator.Control.Certificates;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>The transitions of one <see cref="DomainCertificate"/>. An unchanged row compares as equal. Pure.</summary>
+internal static class CertificateRows
+{
+    private const int MaxOrderFailures = 3;
+
+    /// <summary>Attempts count against a namespace's limit for this long, as orders do at Let's Encrypt.</summary>
+    public static readonly TimeSpan AttemptWindow = TimeSpan.FromHours(3);
+
+    /// <summary>At most four attempts in the first hour: Let's Encrypt allows five failed validations.</summary>
+    private static readonly int[] BackoffMinutes = [1, 4, 15, 60, 240, 720, 1440];
+
+    private static readonly TimeSpan ShortestCappedBackoff = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan LongestCappedBackoff = TimeSpan.FromHours(1);
+    private static readonly TimeSpan LongestRateLimit = TimeSpan.FromDays(8);
+
+    /// <summary>After this, a domain counts as abandoned. CAs block names that keep failing every hour.</summary>
+    private static readonly TimeSpan UrgentAfterExpiry = TimeSpan.FromDays(30);
+
+    /// <summary>Follows what the services want, as far as that needs no new certificate.</summary>
+    public static DomainCertificate Following(
+        DomainCertificate row, CertificateDemand demand, AcmeSettings settings, DateTimeOffset now)
+    {
+        if (row.Namespace != demand.Namespace)
+            row = Unused(row) with { Namespace = demand.Namespace, Failure = null, Attempts = [] };
+        if (row.Source != demand.Source)
+            row = row with
+            {
+                Source = demand.Source,
+                IsRenewalRequested = false,
+                // Removing and creating a service does not end a backoff.
+                Failure = (row.Source, demand.Source) is (CertificateSource.None, CertificateSource.Acme)
+                    ? row.Failure
+                    : null,
+            };
+        if (demand.Own is { } own)
+            return own.Certificate is null ? Blocked(row, own.Problem!, now) : Issued(row, own.Certificate);
+        if (demand.Source != CertificateSource.Acme)
+            return row;
+        if (row.Spare is { } spare)
+            row = row with { Current = spare.NotAfter > now ? spare : row.Current, Spare = null };
+        if (row.Order is { } order && order.DirectoryUrl != settings.DirectoryUrl)
+            row = row with { Order = null };
+        return CertificateSources.AcmeRefusal(settings, row.Host) is { } refusal ? Blocked(row, refusal, now)
+            : !NeedsOrder(row, settings, now) ? row with { Failure = null }
+            : CertificateSources.StagingRefusal(settings, row, now) is { } kept ? Blocked(row, kept, now)
+            : row;
+    }
+
+    /// <summary>The copy of a user's key is not kept.</summary>
+    public static DomainCertificate Unused(DomainCertificate row) =>
+        (row.Current?.Source == CertificateSource.Secret ? row with { Current = row.Spare, Spare = null } : row) with
+        {
+            Source = CertificateSource.None,
+            IsRenewalRequested = false,
+            Failure = row.Failure?.RetryAt is null ? null : row.Failure,
+        };
+
+    public static bool NeedsOrder(DomainCertificate row, AcmeSettings settings, DateTimeOffset now) =>
+        row.Order is not null || NeedsCertificate(row, now)
+        // Trying the staging CA must not replace certificates that browsers trust.
+        || (row.Current!.Origin != settings.DirectoryUrl && settings.DirectoryUrl != AcmeSettings.LetsEncryptStaging);
+
+    public static bool NeedsCertificate(DomainCertificate row, DateTimeOffset now) =>
+        row.IsRenewalRequested || row.Current?.Source != row.Source || row.Current.RenewAt <= now;
+
+    public static DomainCertificate Issued(DomainCertificate row, IssuedCertificate certificate) => row with
+    {
+        Current = certificate,
+        Spare = certificate.Source == CertificateSource.Acme ? null
+            : row.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
+                ? row.Current
+            : row.Spare,
+        Order = null,
+        Failure = null,
+        IsRenewalRequested = false,
+    };
+
+    public static DomainCertificate Attempting(DomainCertificate row, DateTimeOffset now) =>
+        row with { Attempts = [.. RecentAttempts(row, now), now] };
+
+    public static IEnumerable<DateTimeOffset> RecentAttempts(DomainCertificate row, DateTimeOffset now) =>
+        row.Attempts.Where(at => at + AttemptWindow > now);
+
+    /// <param name="hint">why the leader cannot fetch the challenge; null if it can</param>
+    public static DomainCertificate Failed(
+        DomainCertificate row, AcmeException error, string? hint, AcmeSettings settings, DateTimeOffset now)
+    {
+        var count = (row.Failure?.SettingsVersion == settings.Meta.Version ? row.Failure.Count : 0) + 1;
+        var retryAfter = error.RetryAfter ?? TimeSpan.Zero;
+        var delay = TimeSpan.FromMinutes(BackoffMinutes[Math.Min(count, BackoffMinutes.Length) - 1]);
+        delay = Max(delay, Min(retryAfter, LongestCappedBackoff));
+        if (error is { IsTransient: true, IsRateLimit: false })
+            delay = Min(delay, LongestCappedBackoff);
+        // A certificate that is about to expire gets several more attempts.
+        if (row.Current?.NotAfter - now is { } left && left > -UrgentAfterExpiry)
+            delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, ShortestCappedBackoff) : LongestCappedBackoff);
+        var demanded = error.IsRateLimit ? Min(retryAfter, LongestRateLimit) : TimeSpan.Zero;
+        return row with
+        {
+            Order = error.IsTransient && row.Order is { Failures: < MaxOrderFailures - 1 } order
+                ? order with { Failures = order.Failures + 1 }
+                : null,
+            Failure = new CertificateFailure
+            {
+                Error = hint is null ? error.Message : $"{hint}; {error.Message}",
+                At = now,
+                Count = count,
+                RetryAt = now + Max(delay, demanded),
+                IsRateLimited = demanded > TimeSpan.Zero,
+                IsUnreachable = hint is not null,
+                SettingsVersion = settings.Meta.Version,
+            },
+        };
+    }
+
+    /// <summary>Reports the namespace's limit, and keeps the last error and the count for the backoff.</summary>
+    public static DomainCertificate AtLimit(DomainCertificate row, int limit, DateTimeOffset now)
+    {
+        const string start = "this namespace has reached its limit";
+        var error = $"{start} of {limit} orders in {AttemptWindow.Hours} hours; the order starts when the limit "
+            + "allows it";
+        return row.Failure is not { Count: > 0 } last ? Blocked(row, error, now)
+            : last.Error.StartsWith(start, StringComparison.Ordinal) ? row
+            : row with { Failure = last with { Error = $"{error}; last error: {last.Error}", RetryAt = null } };
+    }
+
+    /// <summary>A failure that no retry can resolve.</summary>
+    public static DomainCertificate Blocked(DomainCertificate row, string error, DateTimeOffset now) =>
+        row.Failure?.Error == error ? row : row with { Failure = new CertificateFailure { Error = error, At = now } };
+
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
+}

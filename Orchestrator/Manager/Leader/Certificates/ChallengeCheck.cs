@@ -1,0 +1,121 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>
+/// Fetches a challenge as the CA would. A deployer controls the name's DNS records, so the check connects only to
+/// nodes and public addresses, follows no redirect, and reports neither responses nor private addresses.
+/// </summary>
+/// <param name="resolve">may throw a <see cref="SocketException"/></param>
+/// <param name="connect">to port 80; may throw a <see cref="SocketException"/></param>
+internal sealed class ChallengeCheck(
+    Func<string, CancellationToken, Task<IPAddress[]>> resolve,
+    Func<IPAddress, CancellationToken, ValueTask<Stream>> connect, TimeProvider time)
+{
+    private const int MaxAddresses = 8;
+    private const int MaxResponseBytes = 256;
+
+    /// <summary>The gateway responds to any token.</summary>
+    private const string Token = "swarmnet-self-check-0123456789abcdefghijklm";
+
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(3);
+
+    private static readonly IPNetwork GlobalV6 = IPNetwork.Parse("2000::/3");
+
+    /// <summary>Private, shared, documentation and benchmark ranges, and IPv6 ranges that embed IPv4.</summary>
+    private static readonly IPNetwork[] NotPublic =
+    [
+        .. ("10.0.0.0/8 100.64.0.0/10 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 192.168.0.0/16 198.18.0.0/15 "
+            + "198.51.100.0/24 203.0.113.0/24 168.63.129.16/32 2001::/23 2001:db8::/32 2002::/16")
+            .Split(' ').Select(range => IPNetwork.Parse(range)),
+    ];
+
+    public static ChallengeCheck OverNetwork(TimeProvider time) => new(Dns.GetHostAddressesAsync, ConnectAsync, time);
+
+    /// <param name="nodes">the addresses of the cluster's nodes</param>
+    /// <returns>what is wrong, or null if the gateway responds at the host's addresses</returns>
+    public async Task<string?> RunAsync(
+        string host, string thumbprint, IReadOnlyCollection<IPAddress> nodes, CancellationToken ct)
+    {
+        var found = await ResolveAsync(host, ct);
+        IPAddress[] allowed = [.. found.Where(one => nodes.Contains(one) || IsPublic(one)).Take(MaxAddresses)];
+        if (allowed.Length == 0)
+            return found.Length == 0
+                ? $"the leader finds no DNS record for {host}: add an A or AAAA record with a node's address"
+                : $"{host} resolves to neither a public address nor a node's address";
+        var results = await Task.WhenAll(allowed.Select(address => FetchAsync(host, thumbprint, address, ct)));
+        if (results.Contains(true) && !results.Contains(false))
+            return null;
+        var wrong = allowed.Where((_, at) => results[at] == false).DefaultIfEmpty(allowed[0]).ToArray();
+        return results.Contains(true) && wrong.All(IsV6)
+            ? $"the AAAA record of {host} ({wrong[0]}) does not lead to the gateway, and CAs try IPv6 first: correct "
+                + "or remove the record"
+            : $"port 80 of {host} ({wrong[0]}) does not lead to the gateway: check the DNS record and the firewall";
+    }
+
+    private static bool IsV6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
+
+    private static bool IsPublic(IPAddress address) => LocalAddresses.KindOf(address, []) is null
+        && (!IsV6(address) || GlobalV6.Contains(address)) && !NotPublic.Any(range => range.Contains(address));
+
+    private async Task<IPAddress[]> ResolveAsync(string host, CancellationToken ct)
+    {
+        try
+        {
+            return [.. (await resolve(host, ct).WaitAsync(StepTimeout, time, ct))
+                .Select(one => one.IsIPv4MappedToIPv6 ? one.MapToIPv4() : one).Distinct()];
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            return [];
+        }
+    }
+
+    /// <returns>null if this host has no IPv6 connectivity to find out</returns>
+    private async Task<bool?> FetchAsync(string host, string thumbprint, IPAddress address, CancellationToken ct)
+    {
+        using var limit = new CancellationTokenSource(StepTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var http = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ActivityHeadersPropagator = null,
+            ConnectCallback = (_, _) => connect(address, either.Token),
+        })
+        {
+            MaxResponseContentBufferSize = MaxResponseBytes,
+        };
+        try
+        {
+            var body = await http.GetByteArrayAsync(
+                new Uri($"http://{host}/.well-known/acme-challenge/{Token}"), either.Token);
+            return Encoding.ASCII.GetString(body).TrimEnd() == $"{Token}.{thumbprint}";
+        }
+        catch (Exception e) when (
+            e is HttpRequestException or IOException or OperationCanceledException && !ct.IsCancellationRequested)
+        {
+            return IsV6(address) && e.InnerException is SocketException
+            {
+                SocketErrorCode: SocketError.NetworkUnreachable or SocketError.AddressNotAvailable
+                    or SocketError.AddressFamilyNotSupported,
+            } ? null : false;
+        }
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(IPAddress address, CancellationToken ct)
+    {
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(address, 80, ct);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Orchestrator.Manager.Leader.Certificates;
+
+/// <summary>ACME renewal information, RFC 9773. Pure.</summary>
+internal static class RenewalWindows
+{
+    private static readonly TimeSpan CheckPeriod = TimeSpan.FromHours(6);
+    private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan LongestPeriod = TimeSpan.FromDays(1);
+
+    /// <summary>Keeps a CA whose windows are always in the past from causing one order after another.</summary>
+    private static readonly TimeSpan MinAge = TimeSpan.FromHours(1);
+
+    /// <returns>null if the certificate has no authority key identifier</returns>
+    public static string? IdOf(IssuedCertificate certificate)
+    {
+        using var leaf = X509Certificate2.CreateFromPem(certificate.Chain);
+        return leaf.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier is { } key
+            ? $"{Base64Url.EncodeToString(key.Span)}.{Base64Url.EncodeToString(leaf.SerialNumberBytes.Span)}"
+            : null;
+    }
+
+    /// <param name="response">null if the request failed</param>
+    /// <param name="random">in [0, 1)</param>
+    /// <returns>the row's certificate with its new schedule</returns>
+    public static IssuedCertificate Apply(
+        DomainCertificate row, AcmeResponse? response, double random, DateTimeOffset now)
+    {
+        var period = Math.Clamp((response?.RetryAfter ?? CheckPeriod).Ticks, ShortestPeriod.Ticks, LongestPeriod.Ticks);
+        var current = row.Current! with { RenewalCheckAt = now.AddTicks(period) };
+        var window = response?.Json["suggestedWindow"] ?? default;
+        if (TimeOf(window["start"]) is not { } start || TimeOf(window["end"]) is not { } end || end <= start
+            || (current.HasRenewalWindow && current.RenewAt >= start && current.RenewAt <= end))
+            return current;
+        var lifetime = current.NotAfter - current.NotBefore;
+        var latest = current.NotAfter - lifetime / 10;
+        var earliest = row.Attempts.IsEmpty ? now : row.Attempts[^1] + (MinAge < lifetime / 3 ? MinAge : lifetime / 3);
+        var chosen = start + (end - start) * random;
+        chosen = chosen > latest ? latest : chosen;
+        return current with { RenewAt = chosen < earliest ? earliest : chosen, HasRenewalWindow = true };
+    }
+
+    private static DateTimeOffset? TimeOf(AcmeJson value) => DateTimeOffset.TryParse(
+        value.Text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+        ? time.ToUniversalTime()
+        : null;
+}

@@ -1,0 +1,112 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+
+namespace Orchestrator.Manager.Leader;
+
+/// <summary>What a controller needs from the outside.</summary>
+public sealed record ControllerContext(
+    StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Chance)
+{
+    public Func<UsageSnapshot> Usage { get; init; } = static () => UsageSnapshot.Empty;
+}
+
+/// <summary>
+/// watch → decide → propose, for one controller. Runs as long as this manager leads. Changes that arrive while a
+/// proposal is under way gather, so a burst costs one more round, not one a change.
+/// </summary>
+public sealed partial class ControllerLoop(IController controller, ControllerContext context, ILogger logger)
+{
+    private const int MaxRequests = 10_000;
+
+    private readonly Channel<string> _requests = Channel.CreateBounded<string>(MaxRequests);
+    private readonly ControllerAgenda _agenda = new(controller, context.Chance);
+    private readonly SteadyClock _clock = new(context.Time);
+    private readonly KeyValuePair<string, object?> _label = Instruments.Label("controller", controller.Name);
+    private Task? _requested;
+
+    /// <summary>See <see cref="IController.Request"/>. From any thread; dropped if too many are waiting.</summary>
+    public void Request(string key) => _requests.Writer.TryWrite(key);
+
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop(controller.Name, context.Store, context.Time, logger).RunAsync(StepAsync, ct);
+
+    /// <summary>Never fails as a whole: the agenda needs every change, and has a backoff for each key.</summary>
+    private async Task<NextStep> StepAsync(CancellationToken ct)
+    {
+        if (_requested is { IsCompleted: true })
+        {
+            for (var left = _requests.Reader.Count; left > 0 && _requests.Reader.TryRead(out var key); left--)
+                _agenda.Request(key, _clock.Now);
+            _requested = null;
+        }
+        _requested ??= _requests.Reader.WaitToReadAsync(ct).AsTask();
+        await WorkAsync(ct);
+        return new(_agenda.NextDue - _clock.Now, Follow, [_requested]);
+    }
+
+    private bool Follow(StateChange change)
+    {
+        _agenda.Follow(change, _clock.Now);
+        return _agenda.NextDue <= _clock.Now;
+    }
+
+    private async Task WorkAsync(CancellationToken ct)
+    {
+        var proposals = new List<Task<string?>>();
+        var due = _agenda.TakeDue(_clock.Now);
+        foreach (var key in due)
+        {
+            var known = new ReconcileContext(context.Store.Current, context.Time.GetUtcNow(), context.Ids)
+            {
+                Usage = context.Usage(),
+            };
+            var begin = context.Time.GetTimestamp();
+            var parts = _agenda.Decide(known, key, _clock.Now);
+            ControllerInstruments.Decisions.Record(context.Time.GetElapsedTime(begin).TotalSeconds, _label);
+            foreach (var part in parts)
+                proposals.Add(ProposeAsync(key, part, ct));
+            // Many decisions in a row would keep a thread that the log's own work may wait for.
+            await Task.Yield();
+        }
+        var refused = (await Task.WhenAll(proposals)).OfType<string>().Distinct(StringComparer.Ordinal).ToArray();
+        _agenda.Settle(due, refused, _clock.Now);
+    }
+
+    /// <returns>the key when its decision has had no effect, else null</returns>
+    private async Task<string?> ProposeAsync(string key, Transaction part, CancellationToken ct)
+    {
+        using var span = Spans.Start(controller.Name);
+        span?.SetTag("swarmnet.key", key);
+        try
+        {
+            var applied = await context.Proposer.ProposeAsync(part, ct);
+            if (applied.Refusal is not { } refusal)
+            {
+                ControllerInstruments.CountRestarts(part);
+                LogChanged(logger, controller.Name, part.Changes.Length, key);
+                return null;
+            }
+            ControllerInstruments.Overtaken.Add(1);
+            LogRefused(logger, controller.Name, key, refusal.Kind, refusal.Subject);
+        }
+        catch (ProposalException exception) when (exception.Failure != ProposalFailure.ShuttingDown)
+        {
+            LogNotWritten(logger, controller.Name, key, part.Changes.Length, exception.Message);
+        }
+        return key;
+    }
+
+    [LoggerMessage(LogLevel.Debug, "{Controller}: {Changes} changes for {Key}")]
+    private static partial void LogChanged(ILogger logger, string controller, int changes, string key);
+
+    [LoggerMessage(LogLevel.Debug, "{Controller}: decision for {Key} is outdated ({Kind} {Subject}), retrying")]
+    private static partial void LogRefused(
+        ILogger logger, string controller, string key, RefusalKind kind, string subject);
+
+    [LoggerMessage(LogLevel.Warning,
+        "{Controller}: {Changes} changes for {Key} could not be written, retrying: {Why}")]
+    private static partial void LogNotWritten(ILogger logger, string controller, string key, int changes, string why);
+}

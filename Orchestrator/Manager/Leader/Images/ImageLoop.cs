@@ -1,0 +1,190 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Manager.Leader.Images;
+
+/// <summary>
+/// Runs on the leader. It copies pushed images to the nodes whose tasks wait for them, and has nodes that are short of
+/// disk space remove unneeded images. All work follows from the state, so a new leader continues it.
+/// </summary>
+internal sealed partial class ImageLoop(
+    StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
+{
+    private const int MaxJobsOfKind = 4;
+    private const int MaxSources = 3;
+
+    private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CollectionPause = TimeSpan.FromMinutes(1);
+
+    /// <summary>Leaves time to deploy an image after pushing it.</summary>
+    private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(10);
+
+    private static readonly TableSet Inputs = new(Table.Nodes, Table.Revisions);
+    private static readonly TableSet InputsWithPushedImages = new(Table.Nodes, Table.Revisions, Table.Tasks);
+
+    private readonly NodeImages _nodes = new(streams, time);
+    private int _copies;
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        // A finished job stays while it is wanted or pauses, so that it is not repeated at once or out of turn.
+        var jobs = new Dictionary<Job, Attempt>();
+        try
+        {
+            await new WatchLoop("images", store, time, log) { Debounce = ScanInterval }
+                .RunAsync(life => StepAsync(jobs, life), ct);
+        }
+        finally
+        {
+            foreach (var attempt in jobs.Values)
+                attempt.Unneeded.TrySetResult();
+            await Task.WhenAll(jobs.Values.Select(Task (attempt) => attempt.Work))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<NextStep> StepAsync(Dictionary<Job, Attempt> jobs, CancellationToken ct)
+    {
+        var state = store.Current;
+        var wanted = JobsOf(state).ToHashSet();
+        foreach (var (job, attempt) in jobs)
+        {
+            if (attempt.Work.IsCompleted)
+                await attempt.Work; // an unexpected failure ends the loop
+            if (wanted.Contains(job))
+                continue;
+            if (IsDue(job, attempt))
+                jobs.Remove(job);
+            else if (job.IsCopy)
+                attempt.Unneeded.TrySetResult();
+        }
+        StartDue(jobs, wanted, ct);
+        if (jobs.Count > 0)
+            return new(ScanInterval);
+        var inputs = state.Revisions.Values.Any(ImageCatalog.UsesPushedImage) ? InputsWithPushedImages : Inputs;
+        return new(OnChange: inputs.IsAffectedBy);
+    }
+
+    /// <summary>Jobs that have not run yet go first, then those that ended longest ago.</summary>
+    private void StartDue(Dictionary<Job, Attempt> jobs, HashSet<Job> wanted, CancellationToken ct)
+    {
+        foreach (var kind in wanted.GroupBy(job => job.IsCopy))
+        {
+            var running = jobs.Count(pair => pair.Key.IsCopy == kind.Key && !pair.Value.Work.IsCompleted);
+            var due = kind.Where(job => !jobs.TryGetValue(job, out var last) || IsDue(job, last))
+                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxJobsOfKind - running).ToList();
+            foreach (var job in due)
+            {
+                var attempt = jobs[job] = new Attempt();
+                attempt.Work = RunJobAsync(job, attempt, ct);
+            }
+        }
+    }
+
+    private bool IsDue(Job job, Attempt last) =>
+        last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.Pause;
+
+    private static IEnumerable<Job> JobsOf(StateSnapshot state) =>
+        ImageCatalog.Missing(state).Select(need => new Job(need.Node, need.Image))
+            .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
+
+    private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var work = job.IsCopy ? CopyAsync(job.Node, job.Image, stop.Token) : CollectAsync(job.Node, stop.Token);
+        if (await Task.WhenAny(work, attempt.Unneeded.Task) != work)
+            await stop.CancelAsync();
+        try
+        {
+            await work;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The job is no longer needed, or the loop is ending.
+        }
+        attempt.EndedAt = time.GetTimestamp();
+    }
+
+    private async Task CopyAsync(NodeId target, string image, CancellationToken ct)
+    {
+        if (!PushedReference.TryParse(image, out var name))
+        {
+            await RejectAsync(target, image, "its name is not valid", ct);
+            return;
+        }
+        var state = store.Current;
+        var copies = ImageCatalog.Copies(state).Of(image).DistinctBy(copy => copy.Node.Id).ToList();
+        var sources = copies.Where(copy => copy.Node.Id != target && ImageCatalog.SkipReason(copy.Node) is null)
+            .ToList();
+        var reason = copies.Count == 0
+            ? "no other node has it: push it again with swarmnet image push"
+            : $"the nodes that have it are unavailable: {string.Join(", ", copies.Take(MaxSources).Select(NameOf))}";
+        var latest = ImageCatalog.Resolve(state, name.WithoutDigest);
+        var taggedAt = latest?.Name.Digest == name.Digest ? latest.Image.TaggedAt : 0;
+        var import = ImageCatalog.ImportRequest(state, name, taggedAt);
+        var first = _copies++ & int.MaxValue; // rotates through the sources
+        for (var attempt = 0; attempt < Math.Min(MaxSources, sources.Count); attempt++)
+        {
+            var source = sources[((first % sources.Count) + attempt) % sources.Count];
+            var reply = await _nodes.CopyAsync(source, target, import, ct);
+            if (reply.Error.Length == 0)
+                return;
+            reason = $"copying it from {NameOf(source)} failed: {reply.Error}";
+        }
+        await RejectAsync(target, image, reason, ct);
+    }
+
+    private async Task RejectAsync(NodeId target, string image, string reason, CancellationToken ct)
+    {
+        LogNotCopied(log, image, target.Value, reason);
+        await _nodes.RequestAsync(
+            target, new ImageStreamRequest { Operation = ImageOperation.Reject, Image = image, Reason = reason }, ct);
+    }
+
+    private async Task CollectAsync(NodeId node, CancellationToken ct)
+    {
+        try
+        {
+            await proposer.ReadBarrierAsync(ct); // a deposed leader may not know all revisions
+        }
+        catch (ProposalException)
+        {
+            return;
+        }
+        var request = new ImageStreamRequest { Operation = ImageOperation.Collect, MinAge = MinAge };
+        var state = store.Current;
+        var reply = await _nodes.PruneAsync(
+            node, request, [.. ImageCatalog.Needed(state), .. ImageCatalog.AwaitingDeployment(state)], ct);
+        if (reply.Error.Length > 0)
+            LogNotCollected(log, node.Value, reply.Error);
+    }
+
+    private static string NameOf(ImageCopy copy) => copy.Node.Description.Hostname;
+
+    [LoggerMessage(LogLevel.Warning, "node {Node} lacks the pushed image {Image}, and {Reason}")]
+    private static partial void LogNotCopied(ILogger log, string image, string node, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "cannot remove unneeded images on node {Node}: {Error}")]
+    private static partial void LogNotCollected(ILogger log, string node, string error);
+
+    private sealed class Attempt
+    {
+        public TaskCompletionSource Unneeded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Work { get; set; } = Task.CompletedTask;
+
+        /// <summary>A timestamp, valid once the work has completed.</summary>
+        public long EndedAt { get; set; }
+    }
+
+    /// <param name="Image">to copy to the node; empty to collect the node's garbage</param>
+    private sealed record Job(NodeId Node, string Image)
+    {
+        public bool IsCopy => Image.Length > 0;
+
+        public TimeSpan Pause => IsCopy ? CopyPause : CollectionPause;
+    }
+}

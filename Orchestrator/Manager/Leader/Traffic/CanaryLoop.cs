@@ -1,0 +1,62 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Traffic;
+
+namespace Orchestrator.Manager.Leader.Traffic;
+
+/// <summary>The leader's loop. It polls nodes only while an update is under <see cref="CanaryAnalysis"/>.</summary>
+internal sealed class CanaryLoop(
+    StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
+{
+    private static readonly NextStep Idle = new(OnChange: new TableSet(Table.Services).IsAffectedBy);
+
+    private readonly WatchLoop _loop = new("canaries", store, time, log) { Debounce = TimeSpan.FromMilliseconds(250) };
+    private Dictionary<UpdateKey, CanaryEvidence> _evidence = [];
+
+    public Task RunAsync(CancellationToken ct) => _loop.RunAsync(async life =>
+    {
+        if (await StepAsync(life))
+            return new(TrafficPoll.Interval(store.Current));
+        // An update that waits for a job continues without a change of its service.
+        return store.Current.Services.Values.Any(CanaryAnalysis.Applies) ? new(OnChange: _ => true) : Idle;
+    }, ct);
+
+    /// <returns>whether any update is under analysis</returns>
+    internal async Task<bool> StepAsync(CancellationToken ct)
+    {
+        var state = store.Current;
+        _evidence = state.Services.Values.Where(service => IsAnalyzed(state, service)).Select(UpdateKey.Of)
+            .ToDictionary(key => key, key => _evidence.GetValueOrDefault(key) ?? new CanaryEvidence(time.GetUtcNow()));
+        if (_evidence.Count == 0)
+            return false;
+        var (poll, polledAt) = (new Dictionary<NodeId, NodeTraffic>(), time.GetUtcNow());
+        var request = new TrafficStreamRequest { AttemptsOf = [.. _evidence.Keys.Select(key => key.Service)] };
+        await TrafficPoll.RunAsync(state, streams, request, (node, traffic) =>
+        {
+            if (!node.IsDown)
+                poll[node.Id] = traffic;
+        }, time, ct);
+        foreach (var (key, before) in _evidence.ToArray())
+        {
+            var latest = store.Current;
+            if (latest.Service(key.Service) is not { } service || !IsAnalyzed(latest, service)
+                || UpdateKey.Of(service) != key)
+                continue;
+            var evidence = _evidence[key] = before.With(latest, service, poll, polledAt);
+            await _loop.TryProposeAsync(
+                proposer, CanaryAnalysis.Decide(latest, service, evidence, time.GetUtcNow()), ct);
+        }
+        return true;
+    }
+
+    private static bool IsAnalyzed(StateSnapshot state, Service service) =>
+        CanaryAnalysis.Applies(service) && !UpdateGate.Holds(state, service);
+
+    /// <summary>Identifies an update, so that the next one does not inherit its evidence.</summary>
+    private sealed record UpdateKey(ServiceId Service, ulong Template, DateTimeOffset? StartedAt)
+    {
+        public static UpdateKey Of(Service service) =>
+            new(service.Id, service.TemplateRevision, service.UpdateStatus!.StartedAt);
+    }
+}

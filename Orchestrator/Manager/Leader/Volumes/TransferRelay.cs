@@ -1,0 +1,143 @@
+using System.Threading.Channels;
+using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Leader.Volumes;
+
+/// <summary>One node's end of a transfer.</summary>
+internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request);
+
+/// <summary>The manager's side of one attempt: it opens both streams, and relays their data in each step.</summary>
+internal sealed class TransferRelay : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _life = new();
+    private readonly Channel<VolumeFrameKind> _commands = Channel.CreateBounded<VolumeFrameKind>(1);
+    private readonly Lock _lock = new();
+    private readonly TimeProvider _clock;
+    private readonly Action _stepEnded;
+    private readonly Task _work;
+    private volatile TransferStatus _status;
+
+    public TransferRelay(
+        INodeStreams streams, TransferEnd source, TransferEnd target, TimeProvider clock, Action stepEnded)
+    {
+        (_clock, _stepEnded, _status) = (clock, stepEnded, new() { ActiveAt = clock.GetUtcNow() });
+        _work = RunAsync(streams, source, target);
+    }
+
+    public TransferStatus Status => _status;
+
+    /// <summary>Only while the transfer is not busy.</summary>
+    public void Send(TransferCommand command)
+    {
+        Change(status => status.Beginning(command, _clock.GetUtcNow()));
+        _commands.Writer.TryWrite(command switch
+        {
+            TransferCommand.Start => VolumeFrameKind.Start,
+            TransferCommand.FinalPass => VolumeFrameKind.FinalPass,
+            _ => VolumeFrameKind.Pass,
+        });
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _life.CancelAsync();
+        await _work;
+        _life.Dispose();
+    }
+
+    private async Task RunAsync(INodeStreams streams, TransferEnd source, TransferEnd target)
+    {
+        await GuardAsync(source, async () =>
+        {
+            await using var sender = await streams.OpenAsync(source.Node, source.Request, _life.Token);
+            await GuardAsync(target, async () =>
+            {
+                await using var receiver = await streams.OpenAsync(target.Node, target.Request, _life.Token);
+                await RunStepsAsync(new(source, sender), new(target, receiver));
+            });
+        });
+        _stepEnded();
+    }
+
+    private async Task RunStepsAsync(Peer sender, Peer receiver)
+    {
+        var size = await RelayAsync(sender, receiver);
+        Change(status => status with { TotalBytes = status.Bytes, Bytes = 0 });
+        while (!_life.IsCancellationRequested)
+        {
+            Change(status => status with { IsBusy = false });
+            _stepEnded();
+            var command = await _commands.Reader.ReadAsync(_life.Token);
+            await WriteAsync(command == VolumeFrameKind.Start ? receiver : sender, size with { Kind = command });
+            await RelayAsync(sender, receiver);
+        }
+    }
+
+    /// <returns>the sender's last frame</returns>
+    private async Task<VolumeTransferFrame> RelayAsync(Peer sender, Peer receiver)
+    {
+        var last = new VolumeTransferFrame();
+        await Task.WhenAll(
+            PumpAsync(sender, receiver, frame =>
+            {
+                last = frame;
+                Change(status => status with { Bytes = frame.Bytes });
+            }),
+            PumpAsync(receiver, sender, _ => { }));
+        return last;
+    }
+
+    private Task PumpAsync(Peer from, Peer to, Action<VolumeTransferFrame> report) => GuardAsync(from.End, async () =>
+    {
+        for (var isDone = false; !isDone;)
+        {
+            var frame = await FrameStream.ReadFrameAsync<VolumeTransferFrame>(
+                from.Stream, VolumeTransferFrame.MaxBytes, _life.Token) ?? throw new EndOfStreamException();
+            Change(status => status with { ActiveAt = _clock.GetUtcNow() });
+            isDone = frame.Kind is not (VolumeFrameKind.Data or VolumeFrameKind.Progress);
+            if (frame.Kind == VolumeFrameKind.Data)
+                await WriteAsync(to, frame);
+            else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
+                report(frame);
+            else
+                await FailAsync(
+                    from.End, $"node {from.End.Hostname}: {frame.Error}", frame.Kind == VolumeFrameKind.Failed);
+        }
+    });
+
+    private Task WriteAsync(Peer to, VolumeTransferFrame frame) =>
+        GuardAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _life.Token).AsTask());
+
+    private async Task GuardAsync(TransferEnd end, Func<Task> run)
+    {
+        try
+        {
+            await run();
+        }
+        catch (NodeStreamException e)
+        {
+            await FailAsync(end, $"cannot connect to node {end.Hostname} ({e.Message})", e.IsUnsupported);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or OperationCanceledException)
+        {
+            await FailAsync(end, $"the connection to node {end.Hostname} was lost", isFatal: false);
+        }
+    }
+
+    /// <summary>Keeps the first error, and ends everything else.</summary>
+    private Task FailAsync(TransferEnd end, string error, bool isFatal)
+    {
+        Change(status =>
+            status.Error is null ? status with { Error = error, FailedNode = end.Node, IsFatal = isFatal } : status);
+        return _life.CancelAsync();
+    }
+
+    private void Change(Func<TransferStatus, TransferStatus> change)
+    {
+        lock (_lock)
+            _status = change(_status);
+    }
+
+    private sealed record Peer(TransferEnd End, NodeStream Stream);
+}

@@ -1,0 +1,124 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Leader.Volumes;
+
+/// <summary>
+/// Runs on the leader, and executes the decisions of <see cref="MoveStep"/> and <see cref="DrainMoves"/> one after the
+/// other, so that two moves cannot both use up a service's budget of unavailable tasks.
+/// </summary>
+internal sealed class VolumeMoveLoop(
+    StateStore store, IProposer proposer, INodeStreams streams, TimeProvider clock, IdSource ids)
+{
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>While tasks are down, each delay counts.</summary>
+    private static readonly TimeSpan DowntimeInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>The records of finished moves expire without a change of the state.</summary>
+    private static readonly TimeSpan ExpiryInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly TableSet Inputs = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
+
+    private readonly WatchLoop _loop = new("moves", store, clock, NullLogger.Instance) { Debounce = IdleInterval };
+    private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
+    private readonly Signal _stepEnded = new(clock);
+    private Task _signalled = Task.CompletedTask;
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        try
+        {
+            await _loop.RunAsync(StepAllAsync, ct);
+        }
+        finally
+        {
+            foreach (var transfer in _transfers.Values)
+                await transfer.DisposeAsync();
+        }
+    }
+
+    private async Task<NextStep> StepAllAsync(CancellationToken ct)
+    {
+        if (_signalled.IsCompleted)
+            _signalled = _stepEnded.WaitAsync(ct);
+        var hasActed = await ActAsync(ct);
+        var moves = MoveRecords.AllIn(store.Current).ToList();
+        if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
+            return new(DowntimeInterval, OnEnd: [_signalled]);
+        if (moves.Exists(move => !move.IsOver) || HasWaitingDrain(store.Current))
+            return new(IdleInterval, OnEnd: [_signalled]);
+        return new(moves.Count > 0 ? ExpiryInterval : null, Inputs.IsAffectedBy);
+    }
+
+    /// <summary>Its wait for a node ends without a change of the state.</summary>
+    private static bool HasWaitingDrain(StateSnapshot state) => state.Level >= Formats.Pods
+        && state.VolumesByNode.Keys.Any(
+            id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
+
+    private static IEnumerable<PrefetchedImage> ImagesOf(Service service) =>
+        from view in service.Spec.ContainerViews()
+        let image = view.Template.Container.Image
+        where !PushedReference.IsPushed(image) // copied once a task waits for it
+        select new PrefetchedImage
+        {
+            Image = image,
+            RegistryAuth = RegistryCredentials.HeaderFor(image, service.RegistryAuth),
+            MayPull = ServiceOptions.Pull.Of(view) != PullPolicy.Never,
+        };
+
+    private async Task<bool> ActAsync(CancellationToken ct)
+    {
+        var hasActed = false;
+        foreach (var id in MoveRecords.AllIn(store.Current).Select(move => move.Id))
+            hasActed |= await StepAsync(id, ct);
+        if (store.Current is { Level: >= Formats.Pods, Volumes.IsEmpty: false } state)
+            foreach (var id in state.VolumesByNode.Keys)
+                if (store.Current is var current && current.Node(new(id)) is { } node
+                    && Draining.MoveRequestOf(node) is not null
+                    && DrainMoves.Next(current, node, ids.Next(), clock.GetUtcNow()) is { IsEmpty: false } changes)
+                {
+                    await _loop.TryProposeAsync(proposer, changes, ct);
+                    hasActed = true;
+                }
+        return hasActed;
+    }
+
+    private async Task<bool> StepAsync(string id, CancellationToken ct)
+    {
+        var (state, transfer) = (store.Current, _transfers.GetValueOrDefault(id));
+        if (state.All(StoredKinds.VolumeMoves).GetValueOrDefault(id) is not { } move)
+            return false;
+        var (changes, command) = new MoveStep(state, move, transfer?.Status, clock.GetUtcNow()).Decide();
+        if (command == TransferCommand.Close && _transfers.Remove(id))
+            await transfer!.DisposeAsync();
+        if (!changes.IsEmpty && !await _loop.TryProposeAsync(proposer, changes, ct))
+            return true;
+        if (command == TransferCommand.Open)
+            _transfers.Add(id, Open(state, move));
+        else if (command is not (TransferCommand.None or TransferCommand.Close))
+            transfer!.Send(command);
+        return !changes.IsEmpty || command != TransferCommand.None;
+    }
+
+    private TransferRelay Open(StateSnapshot state, VolumeMove move)
+    {
+        var sources = MoveRecords.CopiesOn(state, move, move.Source);
+        var send = new VolumeTransferStreamRequest
+        {
+            Move = move.Id, Volumes = [.. sources.Select(VolumeReference.To)],
+        };
+        var receive = send with
+        {
+            IsReceiver = true,
+            Volumes = [.. MoveRecords.CopiesOn(state, move, move.Target).Select(VolumeReference.To)],
+            Images = [.. new MoveGroup(state, sources, clock.GetUtcNow()).Services.SelectMany(ImagesOf).Distinct()],
+        };
+        return new(
+            streams, new(move.Source, move.SourceName, send), new(move.Target!.Value, move.TargetName, receive), clock,
+            _stepEnded.Set);
+    }
+}

@@ -1,0 +1,97 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Leader;
+
+/// <summary>Waits and retries for one of the leader's loops. A change during a step is reported after it.</summary>
+internal sealed partial class WatchLoop(string name, StateStore store, TimeProvider time, ILogger logger)
+{
+    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10), Jitter: 0);
+
+    private IAsyncEnumerator<StateChange>? _watch;
+    private Task? _changed;
+
+    /// <summary>The delay between a change and its step, for steps that scan a table that changes often.</summary>
+    public TimeSpan Debounce { get; init; }
+
+    /// <summary>Runs once, until cancelled. A step whose proposal throws is retried.</summary>
+    /// <exception cref="ProposalException">the Raft log has shut down</exception>
+    public async Task RunAsync(Func<CancellationToken, Task<NextStep>> step, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        await using var watch = _watch = store.WatchAsync(after: 0, life.Token).GetAsyncEnumerator(life.Token);
+        try
+        {
+            for (var failures = 0; ;)
+            {
+                var level = store.Current.Level;
+                var next = NextStep.Retry;
+                try
+                {
+                    next = await step(life.Token);
+                }
+                catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
+                {
+                    LogNotWritten(logger, name, e.Message);
+                }
+                failures = next.IsRetry ? failures + 1 : 0;
+                if (await WaitAsync(next.IsRetry ? new(Retry.Delay(failures, 0)) : next, level, ct))
+                    await Task.Delay(Debounce, time, ct);
+            }
+        }
+        finally
+        {
+            // An enumerator must not be disposed during a move. This also cancels the work that steps have started.
+            await life.CancelAsync();
+            await (_changed ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>For a step with independent decisions, so that one that cannot be written blocks no other.</summary>
+    /// <returns>false if the changes are empty, were refused, or may have been lost</returns>
+    public async Task<bool> TryProposeAsync(IProposer proposer, ImmutableArray<Change> changes, CancellationToken ct)
+    {
+        try
+        {
+            return !changes.IsEmpty && (await proposer.ProposeAsync(
+                new Transaction { Changes = changes, At = time.GetUtcNow() }, ct)).Accepted;
+        }
+        catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
+        {
+            LogNotWritten(logger, name, e.Message);
+            await Task.Delay(Retry.First, time, ct);
+            return false;
+        }
+    }
+
+    /// <returns>whether a change has ended the wait</returns>
+    private async Task<bool> WaitAsync(NextStep next, int level, CancellationToken ct)
+    {
+        using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        List<Task> waits = [.. next.OnEnd ?? []];
+        if (next.After is { } delay)
+            waits.Add(Task.Delay(delay > TimeSpan.Zero ? LongWait.Capped(delay) : TimeSpan.Zero, time, timer.Token));
+        else if (next.OnChange is null)
+            waits.Add(Task.Delay(Timeout.InfiniteTimeSpan, time, timer.Token));
+        // Once started, the watch is always read: an unread change would keep its snapshot in memory.
+        if (next.OnChange is not null)
+            _changed ??= _watch!.MoveNextAsync().AsTask();
+        var hasChanged = false;
+        do
+        {
+            await Task.WhenAny(_changed is null ? waits : [_changed, .. waits]);
+            ct.ThrowIfCancellationRequested();
+            if (_changed is not { IsCompleted: true })
+                break;
+            await _changed;
+            hasChanged = next.OnChange is { } matters && (matters(_watch!.Current) || store.Current.Level != level);
+            _changed = _watch!.MoveNextAsync().AsTask();
+        }
+        while (!hasChanged && !waits.Exists(wait => wait.IsCompleted));
+        await timer.CancelAsync();
+        return hasChanged;
+    }
+
+    [LoggerMessage(LogLevel.Warning, "{Loop}: a change could not be written, retrying: {Why}")]
+    private static partial void LogNotWritten(ILogger logger, string loop, string why);
+}

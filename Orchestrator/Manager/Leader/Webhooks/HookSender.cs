@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Leader.Webhooks;
+
+/// <summary>
+/// Sends events to addresses that people named: without redirects and without a proxy, and to this host or its link
+/// only where that was allowed. The address that is connected to is checked, whatever a name meant before.
+/// </summary>
+/// <param name="managers">addresses of all managers: any of them may send next</param>
+internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProvider time) : IDisposable
+{
+    /// <summary>Of an answer, in bytes; only its status counts.</summary>
+    private const int MostOfAnswer = 16 * 1024;
+
+    /// <summary>For one try, from the look-up of the name to the head of the answer.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    // Connections are kept and used again: one that was allowed must not serve who is not.
+    private readonly HttpMessageInvoker _outside = Open(name => OutsideAsync(name, managers));
+    private readonly HttpMessageInvoker _anywhere = Open(name => Dns.GetHostAddressesAsync(name));
+
+    public async Task<HookAnswer> SendAsync(Hook hook, HookMessage message, CancellationToken ct)
+    {
+        var isSlack = hook.Target == HookTarget.Slack;
+        using var limit = new CancellationTokenSource(Patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            using var response = await PostAsync(hook, message, either.Token);
+            var status = (int)response.StatusCode;
+            var code = isSlack && status >= 400 ? await SlackMessage.ErrorCodeAsync(response, either.Token) : "";
+            return new HookAnswer(status, status switch
+            {
+                >= 200 and < 300 => "",
+                >= 300 and < 400 => "the receiver responded with a redirect, and redirects are not followed",
+                _ when code.Length > 0 => $"the receiver rejected the request: {code}",
+                _ => "the receiver rejected the request",
+            })
+            {
+                IsOutage = isSlack && status is not (400 or 413),
+                Pause = response.Headers.RetryAfter is { } asked
+                    ? asked.Delta ?? asked.Date - time.GetUtcNow() ?? TimeSpan.Zero
+                    : TimeSpan.Zero,
+            };
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return new HookAnswer(0, $"no response within {Patience.Seconds} s") { IsOutage = isSlack };
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException)
+        {
+            return new HookAnswer(0, HookAnswer.Shortened(e.GetBaseException().Message)) { IsOutage = isSlack };
+        }
+    }
+
+    /// <summary>For receivers that do not speak HTTP; the same addresses are restricted.</summary>
+    /// <exception cref="IOException">the host has only restricted addresses</exception>
+    /// <exception cref="SocketException">the host is unknown or unreachable</exception>
+    public Task<Socket> ConnectAsync(Hook hook, DnsEndPoint server, CancellationToken ct) => ConnectAsync(
+        hook.AllowsLocal ? Dns.GetHostAddressesAsync(server.Host, ct) : OutsideAsync(server.Host, managers),
+        server.Port, ct);
+
+    public void Dispose()
+    {
+        _outside.Dispose();
+        _anywhere.Dispose();
+    }
+
+    private async Task<HttpResponseMessage> PostAsync(Hook hook, HookMessage message, CancellationToken ct)
+    {
+        for (var isFirst = true; ; isFirst = false)
+        {
+            using var request = RequestOf(hook, message);
+            try
+            {
+                return await (hook.AllowsLocal ? _anywhere : _outside).SendAsync(request, ct);
+            }
+            catch (HttpRequestException e) when (isFirst
+                && e.HttpRequestError is HttpRequestError.Unknown or HttpRequestError.ResponseEnded)
+            {
+                // Many close a connection that was kept without saying so: that is no word about the event.
+            }
+        }
+    }
+
+    private HttpRequestMessage RequestOf(Hook hook, HookMessage message)
+    {
+        var now = time.GetUtcNow();
+        var request = new HttpRequestMessage(HttpMethod.Post, hook.Url)
+        {
+            Content = new ByteArrayContent(message.Body),
+        };
+        var isSlack = hook.Target == HookTarget.Slack;
+        request.Content.Headers.ContentType = new(isSlack ? SlackMessage.ContentType : HookMessage.ContentType);
+        request.Headers.UserAgent.Add(new ProductInfoHeaderValue("swarmnet", null));
+        if (isSlack)
+            return request;
+        request.Headers.Add("webhook-id", message.Id);
+        request.Headers.Add("webhook-timestamp", now.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture));
+        request.Headers.Add("webhook-signature", SigningSecret.Sign(hook.Secret, message.Id, now, message.Body));
+        return request;
+    }
+
+    private static HttpMessageInvoker Open(Func<string, Task<IPAddress[]>> find) => new(new SocketsHttpHandler
+    {
+        UseProxy = false,
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        ActivityHeadersPropagator = null,
+        MaxResponseHeadersLength = MostOfAnswer / 1024,
+        MaxResponseDrainSize = MostOfAnswer,
+        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
+        ConnectCallback = async (context, ct) => new NetworkStream(
+            await ConnectAsync(find(context.DnsEndPoint.Host), context.DnsEndPoint.Port, ct), ownsSocket: true),
+    });
+
+    private static async Task<Socket> ConnectAsync(Task<IPAddress[]> lookup, int port, CancellationToken ct)
+    {
+        var addresses = await lookup.WaitAsync(ct);
+        if (addresses.Length == 0)
+            throw new SocketException((int)SocketError.HostNotFound);
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(addresses, port, ct);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <exception cref="IOException">the name leads nowhere else</exception>
+    private static async Task<IPAddress[]> OutsideAsync(string name, Func<IEnumerable<IPAddress>> managers)
+    {
+        var found = await Dns.GetHostAddressesAsync(name);
+        IPAddress[] own = [.. managers(), .. OfThisHost()];
+        var outside = found.Where(address => LocalAddresses.KindOf(address, own) is null).ToArray();
+        return outside.Length > 0 || found is not [var first, ..] ? outside : throw new IOException(
+            $"{first} is {LocalAddresses.KindOf(first, own)}: only a webhook created with --allow-local may "
+            + "connect to it");
+    }
+
+    private static IEnumerable<IPAddress> OfThisHost() => NetworkInterface.GetAllNetworkInterfaces()
+        .SelectMany(device => device.GetIPProperties().UnicastAddresses).Select(address => address.Address);
+}

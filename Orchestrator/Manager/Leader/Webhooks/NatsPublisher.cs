@@ -1,0 +1,135 @@
+using System.Net;
+using System.Text.Json;
+using NATS.Client.Core;
+
+namespace Orchestrator.Manager.Leader.Webhooks;
+
+/// <summary>
+/// Publishes one webhook's events to JetStream, one at a time. A publish is a request that the stream acknowledges, so
+/// the client's core package is enough. Any exception of the client is a failed attempt: none may stop the leader.
+/// </summary>
+internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider time) : IAsyncDisposable
+{
+    /// <summary>JetStream's error codes for a message and for headers above the stream's limit.</summary>
+    private const int MessageTooLarge = 10054, HeadersTooLarge = 10097;
+
+    private static readonly HookAnswer NotAnAcknowledgement =
+        HookAnswer.Outage("a subscriber responded instead of a JetStream stream: use a subject of a stream");
+
+    private readonly ImmutableArray<Uri> _servers = NatsAddress.Servers(hook.Url);
+    private NatsLink? _link;
+    private int _current;
+
+    public async Task<HookAnswer> PublishAsync(ClusterEvent one, ClusterId cluster, CancellationToken ct)
+    {
+        var message = HookMessage.Of(one, cluster);
+        var subject = $"{hook.Nats!.Subject}.{one.Type}.{one.Action}";
+        // Several webhooks may share a stream, and a cluster that is restored from a backup reuses cursors.
+        var id = $"{hook.Id}:{message.Id}:{one.At.ToUnixTimeMilliseconds()}";
+        if (_link is { IsOpen: false })
+            await DisposeAsync();
+        if (_link is null && await ConnectAsync(ct) is { } failure)
+            return HookAnswer.Outage(failure);
+        var answer = await RequestAsync(subject, id, message.Body, ct);
+        if (answer.IsOutage)
+        {
+            // This server may be cut off from the stream.
+            await DisposeAsync();
+            _current = (_current + 1) % _servers.Length;
+        }
+        return answer;
+    }
+
+    /// <summary>Closes the connection. The next publish opens another.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_link is not null)
+            await _link.DisposeAsync();
+        _link = null;
+    }
+
+    internal static HookAnswer ReadAcknowledgement(byte[]? reply)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(reply ?? []);
+            var root = document.RootElement;
+            if (!root.TryGetProperty("error", out var error))
+                return root.TryGetProperty("stream", out _) && root.TryGetProperty("seq", out _)
+                    ? new HookAnswer(0, "")
+                    : NotAnAcknowledgement;
+            var description = error.GetProperty("description").GetString();
+            return error.TryGetProperty("err_code", out var code)
+                && code.GetInt32() is MessageTooLarge or HeadersTooLarge
+                ? new HookAnswer(0, "the event is too large for the stream: raise the stream's max_msg_size")
+                : HookAnswer.Outage($"the stream did not store the event: {description}");
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException
+            or FormatException)
+        {
+            return NotAnAcknowledgement;
+        }
+    }
+
+    /// <returns>null once connected, otherwise the error of each server</returns>
+    private async Task<string?> ConnectAsync(CancellationToken ct)
+    {
+        var errors = new List<string>();
+        for (; errors.Count < _servers.Length; _current = (_current + 1) % _servers.Length)
+        {
+            var server = _servers[_current];
+            using var limit = new CancellationTokenSource(NatsLink.ConnectLimit, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+            try
+            {
+                var socket = await sender.ConnectAsync(
+                    hook, new DnsEndPoint(server.IdnHost, server.Port), either.Token);
+                _link = new NatsLink(socket, server, hook.Nats!);
+                await _link.OpenAsync(either.Token);
+                return null;
+            }
+            catch (Exception e) when (!ct.IsCancellationRequested)
+            {
+                await DisposeAsync();
+                errors.Add($"{server.Authority}: " + (e.GetBaseException() switch
+                {
+                    OperationCanceledException or TimeoutException =>
+                        $"no NATS handshake within {NatsLink.ConnectLimit.Seconds} s",
+                    NatsServerException { IsAuthError: true } denied => $"{denied.Error}: check the credentials",
+                    NatsException other when other.Message.Contains("not support TLS", StringComparison.Ordinal) =>
+                        "the server does not offer TLS",
+                    var other => other.Message,
+                }));
+            }
+        }
+        return $"cannot connect to {string.Join("; ", errors)}";
+    }
+
+    private async Task<HookAnswer> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
+    {
+        var link = _link!;
+        using var limit = new CancellationTokenSource(HookSender.Patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            return ReadAcknowledgement(await link.RequestAsync(subject, id, body, either.Token));
+        }
+        catch (NatsNoRespondersException)
+        {
+            return HookAnswer.Outage($"no JetStream stream matches the subject {subject}, or the stream is "
+                + $"unavailable: create a stream with the subject {hook.Nats!.Subject}.>");
+        }
+        catch (NatsPayloadTooLargeException)
+        {
+            return new HookAnswer(
+                0, $"the event ({body.Length} bytes) is too large for the server: raise the server's max_payload");
+        }
+        catch (Exception e) when (!ct.IsCancellationRequested)
+        {
+            return HookAnswer.Outage(link.Failure ?? (limit.IsCancellationRequested
+                ? $"no acknowledgement within {HookSender.Patience.Seconds} s: check that a JetStream stream without "
+                    + $"no_ack matches the subject {subject}"
+                : e.GetBaseException().Message));
+        }
+    }
+}

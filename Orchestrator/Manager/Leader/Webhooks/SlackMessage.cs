@@ -1,0 +1,94 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Orchestrator.Manager.Events;
+
+namespace Orchestrator.Manager.Leader.Webhooks;
+
+/// <summary>An event in the format of Slack's incoming webhooks.</summary>
+internal static class SlackMessage
+{
+    public const string ContentType = "application/json";
+
+    /// <summary>After escaping. Slack splits a text of more than 4000 characters into several messages.</summary>
+    public const int MaxText = 3000;
+
+    /// <summary>So that one long error leaves room for the other attributes.</summary>
+    private const int MaxLine = 1000;
+
+    private const int MaxErrorCode = 64;
+
+    public static HookMessage Of(ClusterEvent one)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body))
+        {
+            json.WriteStartObject();
+            json.WriteString("text", TextOf(one));
+            // Names and errors come from users: they must not format, mention or embed anything.
+            json.WriteBoolean("mrkdwn", false);
+            json.WriteString("parse", "none");
+            json.WriteBoolean("unfurl_links", false);
+            json.WriteBoolean("unfurl_media", false);
+            json.WriteEndObject();
+        }
+        return new HookMessage($"{one.Place}", body.WrittenSpan.ToArray());
+    }
+
+    /// <summary>Slack names the cause in the body, such as <c>channel_is_archived</c>.</summary>
+    /// <returns>empty for any other body</returns>
+    public static async Task<string> ErrorCodeAsync(HttpResponseMessage response, CancellationToken ct)
+    {
+        await using var body = await response.Content.ReadAsStreamAsync(ct);
+        var buffer = new byte[MaxErrorCode];
+        var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, ct);
+        var code = Encoding.ASCII.GetString(buffer, 0, length).TrimEnd();
+        return length < buffer.Length && code.All(letter => letter is (>= 'a' and <= 'z') or '_') ? code : "";
+    }
+
+    private static string TextOf(ClusterEvent one)
+    {
+        var attributes = one.Type == EventMapper.Daemon
+            ? EventMapper.Gap(one.At).Actor.Attributes
+            : one.Attributes;
+        string[] lines =
+        [
+            $"{one.Type} {one.Action}: {one.Attributes.GetValueOrDefault("name", one.Subject)}",
+            string.Create(CultureInfo.InvariantCulture, $"time: {one.At.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}"),
+            .. attributes.Where(pair => pair.Key != "name").Select(pair => $"{pair.Key}: {pair.Value}"),
+        ];
+        var text = new StringBuilder();
+        foreach (var line in lines)
+        {
+            if (text.Length > MaxText - 2) // no room for a line break and an ellipsis
+                break;
+            if (text.Length > 0)
+                text.Append('\n');
+            Append(text, line, Math.Min(text.Length + MaxLine, MaxText));
+        }
+        return text.ToString();
+    }
+
+    /// <summary>Never cuts within an escape sequence or a surrogate pair.</summary>
+    private static void Append(StringBuilder text, string line, int limit)
+    {
+        foreach (var rune in line.EnumerateRunes())
+        {
+            var escaped = rune.Value switch
+            {
+                '&' => "&amp;",
+                '<' => "&lt;",
+                '>' => "&gt;",
+                _ when Rune.IsControl(rune) || rune.Value is 0x2028 or 0x2029 => " ",
+                _ => rune.ToString(),
+            };
+            if (text.Length + escaped.Length >= limit)
+            {
+                text.Append('…');
+                return;
+            }
+            text.Append(escaped);
+        }
+    }
+}

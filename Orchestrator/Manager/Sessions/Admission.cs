@@ -1,0 +1,217 @@
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Lets hosts in, renews what lets them stay, and sees them off.</summary>
+internal sealed partial class Admission(DispatchingContext context, NodeWriter nodes, ILogger logger)
+{
+    private const int MaxHostnameLength = 253;
+    private const int MaxAttempts = 10;
+    private const int JoinBurst = 100;
+    private const double JoinsPerSecond = 20;
+
+    private static readonly TimeSpan ConfirmLimit = TimeSpan.FromSeconds(5);
+
+    private readonly TokenBucket _joins = new(JoinBurst, JoinsPerSecond, context.Time);
+
+    /// <summary>Authenticates a joining host. <see cref="JoinAsync"/> checks again within its transaction.</summary>
+    /// <exception cref="RefusedException">the token is invalid, or the rate limit is exceeded</exception>
+    public void RequireJoinToken(string token)
+    {
+        if (!_joins.TryTake())
+            throw Refused(
+                StatusCodes.Status429TooManyRequests, "too many hosts are joining at once: try again in a second");
+        var cluster = Cluster();
+        using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
+        RoleOf(token, cluster, ca);
+    }
+
+    /// <summary>Creates the node and its certificate; the token decides the role.</summary>
+    /// <exception cref="RefusedException">with what the host's user should know</exception>
+    public async Task<JoinResponse> JoinAsync(JoinRequest request, CancellationToken ct)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var cluster = Cluster();
+            using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
+            var role = RoleOf(request.Token, cluster, ca);
+            if (request.Hostname.Length > MaxHostnameLength)
+                throw Malformed($"the hostname has more than {MaxHostnameLength} characters");
+            var id = IdOf(request);
+            // An earlier request of this host may have been committed although its response was lost.
+            var earlier = context.Store.Current.Node(id);
+            if (role == NodeRole.Manager && earlier is null)
+                RequireRoomForManager();
+            var peer = new PeerIdentity(id, role, cluster.Id);
+            var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
+            var applied = await context.Proposer.ProposeAsync(
+                // The cluster's row holds the tokens: none is good after its rotation.
+                Transaction.Of(
+                    Change.Require(cluster),
+                    earlier is null
+                        ? Change.Create(NodeChanges.Joined(id, role, request, context.Now))
+                        : Change.Require(earlier)),
+                ct);
+            if (!applied.Accepted)
+                continue;
+            LogJoined(logger, peer.NodeId, role, request.Hostname);
+            return new JoinResponse { NodeId = peer.NodeId, ClusterId = cluster.Id, Certificate = certificate };
+        }
+        throw Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's settings keep changing: try again");
+    }
+
+    /// <summary>
+    /// Makes the next certificate of a node, in the role that the cluster gives it now. A manager stays one until it
+    /// has left the managers' group: without the certificate it could not take part in its own farewell.
+    /// </summary>
+    /// <exception cref="RefusedException">with what the host's user should know</exception>
+    /// <exception cref="ProposalException">the managers cannot confirm what is known here</exception>
+    public async Task<JoinResponse> RenewAsync(PeerIdentity peer, RenewRequest request, CancellationToken ct)
+    {
+        await ConfirmAsync(ct);
+        var cluster = Cluster();
+        var node = context.Store.Current.Node(peer.NodeId) ?? throw Removed(peer.NodeId);
+        using var ca = CertificateAuthority.IssuerOf(cluster);
+        var role = RoleOf(node.Id) ?? node.Spec.Role;
+        var certificate = Issue(ca, peer with { Role = role }, request.CertificateRequest, cluster);
+        LogRenewed(logger, peer.NodeId, role);
+        return new JoinResponse { NodeId = peer.NodeId, ClusterId = cluster.Id, Certificate = certificate };
+    }
+
+    /// <exception cref="RefusedException">it is no manager, or not any more</exception>
+    public void RequireManager(PeerIdentity peer)
+    {
+        if (!peer.IsManager || RoleOf(peer.NodeId) != NodeRole.Manager)
+            throw Refused(StatusCodes.Status403Forbidden, "this operation is restricted to managers of this cluster");
+    }
+
+    /// <summary>The node goes on purpose: it is down at once. Its row stays until someone removes it.</summary>
+    public async Task LeaveAsync(NodeId id, CancellationToken ct)
+    {
+        var hasExclusive = context.Store.Current.TasksOn(id).Values
+            .Any(task => ServiceOptions.Exclusive.Of(context.Store.Current.SpecOf(task)));
+        if (!await nodes.ChangeAsync(id, node => NodeChanges.Gone(node, hasExclusive, context.Now), ct))
+            throw Removed(id);
+        LogLeft(logger, id);
+    }
+
+    /// <summary>
+    /// The host could not become what it joined as: its row goes, and with it its place in the managers' group.
+    /// </summary>
+    /// <exception cref="RefusedException">it has become a node: it must leave as one</exception>
+    public async Task WithdrawAsync(NodeId id, CancellationToken ct)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var state = context.Store.Current;
+            if (state.Node(id) is not { } node)
+                return;
+            if (node.IsReady || state.TasksOn(id).Count > 0)
+                throw Refused(
+                    StatusCodes.Status409Conflict, $"node {id} is in use: leave the cluster, then remove the node");
+            if (!(await context.Proposer.ProposeAsync(Removal(node), ct)).Accepted)
+                continue;
+            LogWithdrawn(logger, id);
+            return;
+        }
+        throw Refused(StatusCodes.Status503ServiceUnavailable, $"node {id} is being modified concurrently: try again");
+    }
+
+    /// <summary>Retries of a join get the same id, from any leader, until that node has connected.</summary>
+    private NodeId IdOf(JoinRequest request)
+    {
+        if (request.IdempotencyKey.Length == 0)
+            return new NodeId(context.Ids.Next());
+        var digest = SHA256.HashData(RecordSerializer.Serialize(request with { CertificateRequest = "" }));
+        var id = new NodeId(IdSource.ToBase36(digest, IdSource.Length));
+        return context.Store.Current.Node(id) is { Status.Address.Length: > 0 } ? new NodeId(context.Ids.Next()) : id;
+    }
+
+    private Transaction Removal(Node node) =>
+        Transaction.Of(Change.Delete(node)) with { At = context.Time.GetUtcNow() };
+
+    public static RefusedException Malformed(string message) => new(StatusCodes.Status400BadRequest, message);
+
+    public static RefusedException Removed(NodeId id) =>
+        new(StatusCodes.Status403Forbidden, $"node {id} was removed from the cluster: leave, then join again");
+
+    private static RefusedException Refused(int status, string message) => new(status, message);
+
+    private Cluster Cluster() => context.Store.Current.Cluster
+        ?? throw Refused(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
+
+    private void RequireRoomForManager()
+    {
+        if (ManagerCount.Problem(context.Store.Current.Nodes.Values) is { } problem)
+            throw Refused(StatusCodes.Status409Conflict, problem);
+    }
+
+    /// <summary>
+    /// Nothing is proposed, so nothing else would notice that another manager leads by now and has demoted the node.
+    /// </summary>
+    private async Task ConfirmAsync(CancellationToken ct)
+    {
+        if (!await context.Proposer.TryReadBarrierAsync(ConfirmLimit, context.Time, ct))
+            throw Refused(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
+                + $"within {ConfirmLimit.TotalSeconds:0} s: try again");
+    }
+
+    private NodeRole? RoleOf(NodeId id) =>
+        context.IsMember(id) ? NodeRole.Manager : context.Store.Current.Node(id)?.Spec.Role;
+
+    private static NodeRole RoleOf(string text, Cluster cluster, CertificateAuthority ca)
+    {
+        if (cluster.Rotation is not null)
+            throw Refused(StatusCodes.Status409Conflict, CaRotations.NoJoins);
+        if (!JoinToken.TryParse(text, out var token, out var problem))
+            throw Malformed(problem);
+        if (!token.IsFor(ca.Certificate))
+        {
+            throw Refused(
+                StatusCodes.Status403Forbidden,
+                "the join token belongs to another cluster: get the token from a manager of this cluster");
+        }
+        return token.RoleIn(cluster) ?? throw Refused(
+            StatusCodes.Status403Forbidden,
+            "the join token is not valid and may have been rotated: `swarmnet join-token worker` (or manager) on a "
+            + "manager shows the current one");
+    }
+
+    private string Issue(CertificateAuthority ca, PeerIdentity peer, string request, Cluster cluster)
+    {
+        var lifetime = cluster.Spec.CertificateLifetime;
+        if (lifetime < CertificateAuthority.MinLifetime)
+            lifetime = CertificateAuthority.MinLifetime;
+        try
+        {
+            return ca.Issue(peer, request, context.Now, lifetime);
+        }
+        catch (InvalidDataException e)
+        {
+            throw Malformed(e.Message);
+        }
+        catch (PeerException e)
+        {
+            throw Refused(StatusCodes.Status503ServiceUnavailable, e.Message);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Information, "Node {Node} has joined as {Role}, hostname {Hostname}")]
+    private static partial void LogJoined(ILogger logger, NodeId node, NodeRole role, string hostname);
+
+    [LoggerMessage(LogLevel.Information, "Node {Node} has a new {Role} certificate")]
+    private static partial void LogRenewed(ILogger logger, NodeId node, NodeRole role);
+
+    [LoggerMessage(LogLevel.Information, "Node {Node} was removed: its host failed to complete the join")]
+    private static partial void LogWithdrawn(ILogger logger, NodeId node);
+
+    [LoggerMessage(LogLevel.Information, "Node {Node} has left")]
+    private static partial void LogLeft(ILogger logger, NodeId node);
+}

@@ -1,0 +1,73 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Whose session has something to send after a change of the state. Pure.</summary>
+internal static class AffectedNodes
+{
+    /// <returns>null = every node</returns>
+    public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change)
+    {
+        // With a higher level the nodes' rows may say more.
+        if (change.Keys is not { } keys || before.Level != change.Snapshot.Level)
+            return null;
+        var nodes = new HashSet<NodeId>();
+        foreach (var key in keys)
+        {
+            switch (key.Table)
+            {
+                case Table.AccessSettings when HasOtherApiEndpoint(before.Access, change.Snapshot.Access):
+                    return null;
+                case Table.Clusters or Table.Plugins:
+                    return null;
+                case Table.Nodes when ManagerAddress(before, key) != ManagerAddress(change.Snapshot, key):
+                    return null;
+                // More nodes give signs of life less often.
+                case Table.Nodes when before.SilenceLimits.Heartbeat != change.Snapshot.SilenceLimits.Heartbeat:
+                    return null;
+                case Table.Nodes:
+                    nodes.Add(new NodeId(key.Key));
+                    break;
+                case Table.Volumes when (change.Snapshot.Volumes.GetValueOrDefault(key.Key)
+                    ?? before.Volumes.GetValueOrDefault(key.Key)) is { } volume:
+                    nodes.Add(volume.NodeId);
+                    break;
+                case Table.Services when HasOtherPortDetection(before, change.Snapshot, new ServiceId(key.Key)):
+                    nodes.UnionWith(
+                        change.Snapshot.TasksOf(new(key.Key)).Values.Select(task => task.NodeId).OfType<NodeId>());
+                    break;
+                case Table.Tasks when NodeOf(before, change.Snapshot, key.Key) is { } node:
+                    nodes.Add(node);
+                    break;
+            }
+        }
+        return nodes;
+    }
+
+    /// <summary>Tasks with a service account need new files. The signing key changes together with the CA.</summary>
+    private static bool HasOtherApiEndpoint(AccessSettings? before, AccessSettings? after) =>
+        before is not null && after is not null
+        && (before.CaCertificate != after.CaCertificate || !before.Addresses.SequenceEqual(after.Addresses));
+
+    private static bool HasOtherPortDetection(StateSnapshot before, StateSnapshot after, ServiceId id) =>
+        before.Service(id) is { } old && after.Service(id) is { } now
+        && (Differs(old, now, old.TemplateRevision) || Differs(old, now, now.TemplateRevision));
+
+    private static bool Differs(Service old, Service now, ulong revision) =>
+        TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(now, revision);
+
+    private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
+        state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";
+
+    // The echo of an agent's own report concerns nobody. A desired state never comes back to an earlier one,
+    // so comparing states some changes apart misses nothing.
+    private static NodeId? NodeOf(StateSnapshot before, StateSnapshot after, string id)
+    {
+        var (old, now) = (before.Task(new TaskId(id)), after.Task(new TaskId(id)));
+        var unchanged = old is not null && now is not null
+            && old.Desired == now.Desired && old.Suspension == now.Suspension
+            && AssignmentDiff.IsAssigned(old) == AssignmentDiff.IsAssigned(now);
+        return unchanged ? null : (now ?? old)?.NodeId;
+    }
+}

@@ -1,0 +1,226 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Manager.Sessions.Volumes;
+using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.Core.Model.ServiceTask>;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>
+/// What a node's agent has been told: its tasks as they were then. What a task runs never changes and its status comes
+/// from the agent itself, so only the desired state, the suspension and the port detection can differ. The stop grace
+/// period is sent with them.
+/// </summary>
+/// <param name="Tasks">of the node</param>
+/// <param name="Held">those that were told to run on, whatever was wanted of them</param>
+internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
+{
+    public static AssignmentView Nothing { get; } = new(TaskMap.Empty, []);
+
+    /// <summary>The cluster's log format then. A higher one can change how running tasks are supervised.</summary>
+    public int Level { get; init; }
+
+    /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
+    public SortedMap<PortDetection> Detection { get; init; } = SortedMap<PortDetection>.Empty;
+}
+
+/// <summary>The tasks to send and to withdraw, and what the agent knows then.</summary>
+internal sealed record AssignmentDelta(
+    ImmutableArray<Assignment> Put, ImmutableArray<TaskId> Removed, AssignmentView Next)
+{
+    public bool IsEmpty => Put.IsEmpty && Removed.IsEmpty;
+
+    /// <param name="last">number of the session's last set; 0 for none: the next one is complete</param>
+    /// <returns>null: there is nothing to say</returns>
+    public AssignmentSet? ToSet(ulong last) => last > 0 && IsEmpty
+        ? null
+        : new AssignmentSet
+        {
+            Complete = last == 0, AppliesTo = last, ResultsIn = last + 1, Put = Put, Removed = Removed,
+        };
+}
+
+/// <summary>Compares what an agent was told with the state. Pure.</summary>
+internal static class AssignmentDiff
+{
+    /// <param name="isHeld">the task is to run on for now, whatever is wanted of it</param>
+    /// <param name="isOlderAgent">it lacks <see cref="AgentAbilities.Teams"/></param>
+    /// <param name="lacksPods">it lacks <see cref="AgentAbilities.Pods"/></param>
+    /// <param name="lacksDrivers">it lacks <see cref="AgentAbilities.SecretDrivers"/></param>
+    public static AssignmentDelta Between(
+        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false,
+        bool lacksPods = false, bool lacksDrivers = false)
+    {
+        var tasks = state.TasksOn(node);
+        var held = view.Held;
+        var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
+        var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
+        var (detection, outdated) = DetectionOf(view, state, tasks);
+        if (view.Level != state.Level)
+            outdated = outdated.Union(view.Tasks.Keys);
+        if (outdated.Count > 0)
+            changed = changed.Union(outdated).Order(StringComparer.Ordinal);
+        // What is held may be let go without a change.
+        foreach (var key in held.IsEmpty ? changed : changed.Union(held).Order(StringComparer.Ordinal))
+        {
+            var told = ToldOf(view.Tasks.GetValueOrDefault(key), view.Held.Contains(key));
+            var task = tasks.GetValueOrDefault(key);
+            var runsOn = task is not null && IsToStop(task) && isHeld(task.Id);
+            var hasNews = outdated.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
+                || (task?.Suspension is not null && runsOn != view.Held.Contains(key));
+            held = runsOn ? held.Add(key) : held.Remove(key);
+            if (task is null && told is not null)
+                removed.Add(new TaskId(key));
+            else if (ToldOf(task, runsOn) is { } desired && (desired != told || hasNews))
+            {
+                var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
+                var mustStop = desired < TaskState.Shutdown
+                    && ((isOlderAgent && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions))
+                        || (lacksPods && NeedsPods(task!, state.SpecOf(task!), state))
+                        || (lacksDrivers && NeedsDrivers(task!, state)));
+                put.Add(assignment with
+                {
+                    Desired = mustStop ? TaskState.Shutdown : desired, DefersSuspension = runsOn,
+                });
+            }
+        }
+        var next = new AssignmentView(tasks, held) { Detection = detection, Level = state.Level };
+        return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
+    }
+
+    /// <summary>A task whose suspension has begun has no connections left to wait for.</summary>
+    private static bool IsToStop(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) switch
+    {
+        SuspensionPhase.Stopping or SuspensionPhase.Stopped => false,
+        _ => task.Desired > TaskState.Complete || task.Suspension is not null,
+    };
+
+    /// <returns>the view's next detection modes, and the tasks whose mode has changed</returns>
+    private static (SortedMap<PortDetection> Modes, ImmutableHashSet<string> Changed) DetectionOf(
+        AssignmentView view, StateSnapshot state, TaskMap tasks)
+    {
+        if (view.Detection.IsEmpty && !RouteIndex.HasRoutes(state))
+            return (view.Detection, []);
+        var (modes, changed) = (view.Detection.ToBuilder(), ImmutableHashSet<string>.Empty);
+        foreach (var key in view.Detection.Keys.Where(key => !tasks.ContainsKey(key)))
+            modes.Remove(key);
+        foreach (var (key, task) in tasks)
+        {
+            var mode = DetectionOf(state, task);
+            if (task.Status.State.IsTerminal() || mode == view.Detection.GetValueOrDefault(key))
+                continue;
+            changed = changed.Add(key);
+            if (mode == PortDetection.None)
+                modes.Remove(key);
+            else
+                modes[key] = mode;
+        }
+        return (modes.ToImmutable(), changed);
+    }
+
+    /// <summary>A task without addresses may share the host's network, whose ports are not the task's.</summary>
+    private static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) => task.Addresses.IsEmpty
+        ? PortDetection.None
+        : TargetPorts.DetectionOf(state, task);
+
+    /// <summary>
+    /// The state that the agent is told to bring the task to. That it is to end by itself is nothing to its node.
+    /// </summary>
+    /// <returns>null: it is told nothing</returns>
+    private static TaskState? ToldOf(ServiceTask? task, bool isHeld) => task switch
+    {
+        null => null,
+        _ when !IsAssigned(task) => null,
+        _ when isHeld || task.Desired == TaskState.Complete => TaskState.Running,
+        _ => task.Desired,
+    };
+
+    /// <summary>
+    /// An agent that was downgraded after the placement would create the container with the default namespace's volumes
+    /// and without its security settings. It ends the task instead, and the scheduler places the replacement.
+    /// </summary>
+    private static bool NeedsNewerAgent(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
+        task.Status.State is not (TaskState.Starting or TaskState.Running)
+        && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
+
+    /// <summary>
+    /// A downgraded agent would leave sidecars unsupervised, skip probes and hooks, and show secret variables, so such
+    /// a task ends in any state. Other features have taken effect once the container starts.
+    /// </summary>
+    private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
+        spec.Template.Pod is not null || spec.Template.Container.HasFileVariables()
+        || OptionRules.Active(spec).Any(
+            option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !ActsAtCreation(option))
+        || (task.Status.State is not (TaskState.Starting or TaskState.Running)
+            && (PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.HavePodFields(state, spec.Template)
+                || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods)));
+
+    /// <summary>
+    /// A downgraded agent would wait for the values for ever. A started task ends only if it has variables, whose
+    /// values that agent would lack for probes.
+    /// </summary>
+    private static bool NeedsDrivers(ServiceTask task, StateSnapshot state) =>
+        state.SpecOf(task).Template is var template && DriverSecrets.Of(state, template).Any()
+        && (task.Status.State < TaskState.Starting || template.AnyContainer(static one => one.HasFileVariables()));
+
+    private static bool ActsAtCreation(ServiceOption option) => ContainerOptions.All.Contains(option)
+        || option == PodOptions.MainName || option == PodOptions.SharesPid || option == IdentityOptions.Subdomain;
+
+    /// <summary>Ended tasks stay assigned until they are deleted: their containers hold logs.</summary>
+    public static bool IsAssigned(ServiceTask task) => task.Status.State >= TaskState.Assigned;
+
+    /// <summary>It has a container, or needs none any more: credentials of a registry are of no use there.</summary>
+    private static bool IsPrepared(ServiceTask task) =>
+        task.Status.State >= TaskState.Ready || task.Desired > TaskState.Complete;
+
+    private static Assignment AssignmentOf(ServiceTask task, StateSnapshot state, NodeId node)
+    {
+        var spec = state.SpecOf(task);
+        // What is no part of the template counts as it is now, also for a task of an older revision.
+        var service = state.Service(task.ServiceId);
+        var ports = spec.Endpoint?.Ports ?? [];
+        return new Assignment
+        {
+            TaskId = task.Id,
+            ServiceId = task.ServiceId,
+            ServiceName = spec.Name,
+            Namespace = spec.Namespace,
+            // An older leader would replace the task in the belief that its node has fenced it.
+            ServiceLabels = state.Level >= Formats.DataSafety ? Exclusiveness.RequestedLabels(spec) : spec.Labels,
+            InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
+            Slot = task.Slot,
+            Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
+            NodeId = node,
+            NodeAddress = state.Node(node)?.Status.Address ?? "",
+            Desired = task.Desired,
+            Suspension = task.Suspension,
+            Known = task.Status,
+            Template = spec.Template with
+            {
+                Container = spec.Template.Container with { StopGracePeriod = state.StopGraceOf(task.ServiceId) },
+            },
+            HostPorts =
+            [
+                .. ports.Where(port => port is { Mode: PublishMode.Host, PublishedEnd: 0 }
+                    // The scheduler has chosen a number for a task with addresses.
+                    && (port.Published > 0 || task.Addresses.IsEmpty)),
+                .. task.Grant?.Ports ?? [],
+            ],
+            Granted = task.Grant?.Generic ?? [],
+            Shared = task.Grant?.Shared ?? [],
+            RegistryAuth = IsPrepared(task) || service is not { RegistryAuth.Length: > 0 }
+                ? ""
+                : RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth),
+            Pull = service is null ? PullPolicy.Always : ServiceOptions.Pull.Of(service.Spec),
+            Networks = AssignedNetworks.Of(task, spec, state),
+            NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network
+                ?? "",
+            IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
+            PortDetection = DetectionOf(state, task),
+            HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
+        };
+    }
+}

@@ -1,0 +1,148 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Usage;
+using Orchestrator.Manager.Sessions.Logs;
+using Orchestrator.Manager.Sessions.Networks;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>
+/// The manager side of the agent protocol, for as long as this manager leads: make one for each leadership,
+/// and run it once. It serves nobody before <see cref="RunAsync"/> and after it.
+/// </summary>
+public sealed class Dispatcher
+{
+    /// <summary>A node takes some 50 ms to put a change into force, however small it is.</summary>
+    private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(50);
+
+    private readonly DispatchingContext _context;
+    private readonly SessionsContext _shared;
+    private readonly LivenessLoop _liveness;
+    private readonly ILogger _logger;
+    private readonly Signal _spread;
+    private CancellationToken _life = new(canceled: true);
+
+    public Dispatcher(DispatchingContext context, ILogger logger)
+    {
+        _context = context;
+        _logger = logger;
+        _spread = new Signal(context.Time);
+        var sessions = new SessionTable(context.Time);
+        _shared = new SessionsContext(
+            context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
+        Guests = new GuestAddresses(context, logger);
+        _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
+        {
+            Looked = Guests.ForgetLostAsync,
+        };
+        Admission = new Admission(context, _shared.Nodes, logger);
+        Logs = new LogBroker(context, sessions);
+    }
+
+    public LogBroker Logs { get; }
+
+    internal Admission Admission { get; }
+
+    internal GuestAddresses Guests { get; }
+
+    /// <summary>Cancelled unless <see cref="RunAsync"/> runs.</summary>
+    internal CancellationToken Life => _life;
+
+    public UsageSnapshot Usage => _shared.Usage.Current;
+
+    /// <summary>Runs until cancelled, or until one of its loops fails; every session is closed then.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var first = RouteTable.Of(_context.Store.Current);
+        _shared.Held.Begin(before: null, first);
+        _shared.Table = first;
+        _life = life.Token;
+        Task[] loops =
+        [
+            WatchAsync(first, life.Token), SpreadAsync(first, life.Token), _shared.Held.RunAsync(life.Token),
+            _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token),
+            new DataPathMonitor(_context, _shared.Nodes).RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
+        ];
+        try
+        {
+            await await Task.WhenAny(loops);
+        }
+        finally
+        {
+            // First: each agent that hears of it at once has a session with the next leader that much earlier.
+            _shared.Sessions.Stop("this manager is no longer the leader");
+            await life.CancelAsync();
+            await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary><see cref="DispatchingContext.ManagerAddresses"/> gives others: the agents are told.</summary>
+    public void ManagersChanged() => _shared.Sessions.Nudge(_shared.Sessions.Nodes);
+
+    /// <summary>Serves a node's session until it ends.</summary>
+    /// <param name="address">IP address the agent connects from</param>
+    /// <returns>true when the agent was told everything, false when the streams were given up</returns>
+    internal async Task<bool> ServeAsync(NodeId node, string address, DuplexStreams streams, CancellationToken ct)
+    {
+        var session = _shared.Sessions.Open(node);
+        DispatcherInstruments.Sessions.Add(1);
+        try
+        {
+            return await new SessionRunner(session, _shared, _logger).RunAsync(streams, address, ct);
+        }
+        finally
+        {
+            DispatcherInstruments.Sessions.Add(-1);
+        }
+    }
+
+    /// <summary>Queues a stream invitation on the node's session, without waiting for one.</summary>
+    internal InviteOutcome Invite(NodeId node, StreamInvitation invitation)
+    {
+        if (_shared.Sessions.Find(node) is not { HasBegun: true, Hello: { } hello } session)
+            return _context.Store.Current.Node(node) is { IsDown: false }
+                ? InviteOutcome.NoSession
+                : InviteOutcome.NodeDown;
+        return !hello.SupportsStreams ? InviteOutcome.Unsupported
+            : session.TrySend(invitation) ? InviteOutcome.Sent
+            : InviteOutcome.NoSession;
+    }
+
+    internal async Task LeaveAsync(NodeId node, CancellationToken ct)
+    {
+        if (_shared.Sessions.Find(node) is { } session)
+            _shared.Sessions.Remove(session, "the node is leaving");
+        await Admission.LeaveAsync(node, ct);
+    }
+
+    private async Task WatchAsync(RouteTable before, CancellationToken ct)
+    {
+        await foreach (var change in _context.Store.WatchAsync(before.State.Index, ct))
+        {
+            var next = before.After(change.Snapshot);
+            _shared.Held.Begin(before, next);
+            _shared.Table = next;
+            if (next.Version != before.Version)
+                _spread.Set();
+            await _shared.Sessions.NudgeInBatchesAsync(
+                AffectedNodes.Of(before.State, change) ?? _shared.Sessions.Nodes);
+            before = next;
+        }
+    }
+
+    /// <summary>
+    /// Tells the nodes what is new in the networks: the first change at once, and what comes soon after it together.
+    /// </summary>
+    private async Task SpreadAsync(RouteTable told, CancellationToken ct)
+    {
+        while (true)
+        {
+            await _spread.WaitAsync(ct);
+            var next = _shared.Table;
+            var news = new RouteNews(told, next);
+            await _shared.Sessions.NudgeInBatchesAsync(_shared.Sessions.Nodes.Where(news.Concerns).ToHashSet());
+            told = next;
+            await Task.Delay(Gathering, _context.Time, ct);
+        }
+    }
+}

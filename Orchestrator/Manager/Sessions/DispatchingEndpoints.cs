@@ -1,0 +1,200 @@
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>What the cluster's TLS port serves to nodes: <see cref="ClusterPaths"/>.</summary>
+public static class DispatchingEndpoints
+{
+    private const int MaxBodyBytes = 64 * 1024;
+
+    /// <summary>The ids of some 35 000 tasks.</summary>
+    private const int MaxTaskLogsBytes = 1024 * 1024;
+
+    /// <param name="routes">of the cluster port only</param>
+    /// <param name="store">this manager's state</param>
+    /// <param name="leading">the dispatcher of this leadership; null while this manager does not lead</param>
+    /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
+    public static void Map(
+        IEndpointRouteBuilder routes, StateStore store, Func<Dispatcher?> leading, Func<string> leaderAddress,
+        TimeProvider? time = null)
+    {
+        var gate = new LeaderGate(leading, leaderAddress);
+        routes.MapGet(ClusterPaths.Ca, context => CaAsync(context, store)).Requires(Verb.Read, "ca-certificate");
+        routes.MapPost(ClusterPaths.CatchUp, context => CatchUpAsync(context, store, time ?? TimeProvider.System))
+            .Requires(Verb.Read, "ca-certificate");
+        Post(ClusterPaths.Join, JoinAsync).Requires(Verb.Create, "node")
+            .WithMetadata(new BodyCredential(context => AuthenticateJoinAsync(context, gate)));
+        Post(ClusterPaths.Renew, RenewAsync).Requires(Verb.Create, "node-certificate");
+        Post(ClusterPaths.Leave, LeaveAsync).Requires(Verb.Delete, "membership");
+        Post(ClusterPaths.Withdraw, WithdrawAsync).Requires(Verb.Delete, "membership");
+        Post(ClusterPaths.Attach, AttachAsync).Requires(Verb.Create, "attachment");
+        Post(ClusterPaths.Detach, DetachAsync).Requires(Verb.Delete, "attachment");
+        Post(ClusterPaths.EngineUse, (context, _, ct) => EngineUseAsync(context, store, ct))
+            .Requires(Verb.Read, "engine-use");
+        Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
+        Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
+        Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
+        Post(ClusterPaths.Invite, InviteAsync).Requires(Verb.Create, "stream-invitation");
+        Post(ClusterPaths.Usage, UsageAsync).Requires(Verb.Read, "usage");
+
+        IEndpointConventionBuilder Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
+            routes.MapPost(
+                path, context => gate.PassAsync(context, (dispatcher, ct) => handle(context, dispatcher, ct)));
+    }
+
+    private static Task CaAsync(HttpContext context, StateStore store)
+    {
+        var cluster = ClusterOf(store.Current);
+        if (cluster.Rotation is not null)
+            throw new RefusedException(StatusCodes.Status409Conflict, CaRotations.NoJoins);
+        context.Response.ContentType = "application/x-pem-file";
+        return context.Response.WriteAsync(cluster.CaCertificate, context.RequestAborted);
+    }
+
+    /// <summary>Needs no leader: the caller may be a manager that the quorum is waiting for.</summary>
+    private static async Task CatchUpAsync(HttpContext context, StateStore store, TimeProvider time)
+    {
+        var ct = context.RequestAborted;
+        var request = await ReadAsync<CatchUpRequest>(context, MaxBodyBytes, ct);
+        var state = store.Current;
+        await WriteAsync(context, CaCatchUp.Respond(request, ClusterOf(state), state.Node, time.GetUtcNow()), ct);
+    }
+
+    private static Cluster ClusterOf(StateSnapshot state) => state.Cluster
+        ?? throw new RefusedException(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
+
+    /// <summary>Only the leader checks join tokens: a follower may not know of a rotation yet.</summary>
+    private static async ValueTask<Caller> AuthenticateJoinAsync(HttpContext context, LeaderGate gate)
+    {
+        await gate.PassAsync(context, async (dispatcher, ct) =>
+        {
+            var request = await ReadAsync<JoinRequest>(context, MaxBodyBytes, ct);
+            dispatcher.Admission.RequireJoinToken(request.Token);
+            context.Features.Set(request);
+        });
+        return new Caller("joining node", AccessRole.JoiningNode);
+    }
+
+    private static async Task JoinAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var request = context.Features.GetRequiredFeature<JoinRequest>();
+        await WriteAsync(context, await dispatcher.Admission.JoinAsync(request, ct), ct);
+    }
+
+    private static async Task RenewAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var peer = ClusterCall.PeerOf(context);
+        var request = await ReadAsync<RenewRequest>(context, MaxBodyBytes, ct);
+        await WriteAsync(context, await dispatcher.Admission.RenewAsync(peer, request, ct), ct);
+    }
+
+    private static Task LeaveAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct) =>
+        dispatcher.LeaveAsync(ClusterCall.PeerOf(context).NodeId, ct);
+
+    private static Task WithdrawAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct) =>
+        dispatcher.Admission.WithdrawAsync(ClusterCall.PeerOf(context).NodeId, ct);
+
+    private static async Task AttachAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var request = await ReadAsync<AttachRequest>(context, MaxBodyBytes, ct);
+        var node = ClusterCall.PeerOf(context).NodeId;
+        await WriteAsync(context, await dispatcher.Guests.AttachAsync(node, request, ct), ct);
+    }
+
+    private static async Task DetachAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var request = await ReadAsync<DetachRequest>(context, MaxBodyBytes, ct);
+        await dispatcher.Guests.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
+    }
+
+    private static async Task EngineUseAsync(HttpContext context, StateStore store, CancellationToken ct)
+    {
+        var request = await ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);
+        var state = store.Current;
+        var node = state.Node(ClusterCall.PeerOf(context).NodeId)
+            ?? throw new RefusedException(StatusCodes.Status403Forbidden, "this node was removed from the cluster");
+        await WriteAsync(context, EngineUses.Of(state, node, request), ct);
+    }
+
+    private static async Task SessionAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var peer = ClusterCall.PeerOf(context);
+        LongBody.Allow(context);
+        var streams = new DuplexStreams(context.Request.Body, context.Response.Body);
+        context.Response.ContentType = ClusterPaths.BodyType;
+        await context.Response.StartAsync(ct);
+        // The dispatcher ends its sessions itself, and says why.
+        if (!await dispatcher.ServeAsync(peer.NodeId, AddressOf(context), streams, context.RequestAborted))
+            context.Abort();
+    }
+
+    private static async Task LogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var peer = ClusterCall.PeerOf(context);
+        LongBody.Allow(context);
+        var request = (string)context.Request.RouteValues["requestId"]!;
+        try
+        {
+            var input = context.Request.Body;
+            if (await dispatcher.Logs.TryReceiveAsync(request, peer.NodeId, input, ct))
+                return;
+        }
+        catch (Exception e) when (e is OperationCanceledException or ChannelClosedException)
+        {
+            // The reader has left, or the agent has: the same answer as for one who comes too late.
+        }
+        throw new RefusedException(StatusCodes.Status404NotFound, "this log stream has no reader");
+    }
+
+    private static async Task ManagerLogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        var request = await ReadAsync<TaskLogsRequest>(context, MaxTaskLogsBytes, ct);
+        var tasks = request.Nodes
+            .SelectMany(node => node.Tasks, (node, task) => new { node.NodeId, task })
+            .ToLookup(pair => pair.NodeId, pair => pair.task);
+        context.Response.ContentType = ClusterPaths.BodyType;
+        await context.Response.StartAsync(ct);
+        await context.Response.Body.FlushAsync(ct);
+        await foreach (var line in dispatcher.Logs.ReadAsync(tasks, request.Options, ct))
+            await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, line, ct);
+        await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, new LogEnd(), ct);
+    }
+
+    private static async Task InviteAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        var request = await ReadAsync<InviteRequest>(context, MaxBodyBytes, ct);
+        var outcome = dispatcher.Invite(request.NodeId, request.Invitation);
+        await WriteAsync(context, new InviteResponse { Outcome = outcome }, ct);
+    }
+
+    private static Task UsageAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        return WriteAsync(context, UsageTransfer.Of(dispatcher.Usage), ct);
+    }
+
+    private static string AddressOf(HttpContext context)
+    {
+        var address = context.Connection.RemoteIpAddress;
+        return (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "";
+    }
+
+    private static async Task<T> ReadAsync<T>(HttpContext context, int maxBytes, CancellationToken ct) =>
+        RecordSerializer.Deserialize<T>(await ClusterCall.ReadAsync(context, maxBytes, ct));
+
+    private static Task WriteAsync<T>(HttpContext context, T answer, CancellationToken ct) =>
+        ClusterCall.WriteAsync(context, RecordSerializer.Serialize(answer), ct);
+}

@@ -1,0 +1,29 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>A Kubernetes pod with an <c>emptyDir</c> restarts its main container, and so keeps the data.</summary>
+internal static class InPlaceRestarts
+{
+    /// <returns>the <see cref="Assignment.InPlaceRestart"/>; its limit of attempts is null for none</returns>
+    public static RestartPolicy? PolicyOf(StateSnapshot state, ServiceTask task)
+    {
+        if (state.Level < Formats.DataSafety || state.Service(task.ServiceId)?.Spec is not { } spec
+            || !spec.Labels.ContainsKey(WorkloadLabels.Origin)
+            || !state.SpecOf(task).Template.AllMounts().Any(PodFeatures.IsScratch))
+            return null;
+        // No manifest has such a policy: it was set on the service, and only the managers enforce it.
+        if (spec.Template.Restart is { Condition: RestartCondition.None } or { MaxAttempts: > 0 })
+            return null;
+        if (task.Run == 0)
+            return new RestartPolicy { Condition = spec.Template.Restart?.Condition };
+        return spec.Labels.ContainsKey(WorkloadLabels.RestartsOnFailure)
+            ? new RestartPolicy
+            {
+                Condition = RestartCondition.OnFailure, MaxAttempts = (ulong?)ServiceOptions.BackoffLimit.Of(spec),
+            }
+            : null;
+    }
+}

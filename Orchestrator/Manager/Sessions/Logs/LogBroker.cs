@@ -1,0 +1,103 @@
+using System.Collections.Concurrent;
+
+namespace Orchestrator.Manager.Sessions.Logs;
+
+/// <summary>
+/// Reads logs through the agents' sessions at the leader. Only agents and managers that predate node streams need it.
+/// </summary>
+public sealed class LogBroker
+{
+    private const string Unavailable = "its node is not available";
+
+    /// <summary>After an election, nodes need time to connect to the new leader.</summary>
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ConcurrentDictionary<string, PendingLog> _pending = new(StringComparer.Ordinal);
+    private readonly DispatchingContext _context;
+    private readonly SessionTable _sessions;
+
+    internal LogBroker(DispatchingContext context, SessionTable sessions)
+    {
+        _context = context;
+        _sessions = sessions;
+    }
+
+    /// <summary>Requests that have not ended.</summary>
+    internal int OpenParts => _pending.Count;
+
+    /// <summary>
+    /// The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Leaving early cancels
+    /// the agents' requests.
+    /// </summary>
+    /// <param name="tasks">the tasks by the node they run on</param>
+    public IAsyncEnumerable<LogLine> ReadAsync(
+        ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
+        LogMerge.ReadAsync(tasks, options.Follow, (log, life) => ReadNodeAsync(log, options, life), _context.Time, ct);
+
+    /// <summary>Serves the upload that an agent opens for a request. Only one upload is accepted.</summary>
+    /// <returns>false when this node has no such request</returns>
+    /// <exception cref="InvalidDataException">the upload is malformed</exception>
+    internal async Task<bool> TryReceiveAsync(string requestId, NodeId node, Stream input, CancellationToken ct)
+    {
+        if (!_pending.TryGetValue(requestId, out var pending) || pending.Log.Node != node
+            || !pending.Opened.TrySetResult())
+            return false;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, pending.Life);
+        var isComplete = false;
+        try
+        {
+            isComplete = await pending.Log.ReceiveAsync(input, either.Token);
+            return true;
+        }
+        finally
+        {
+            pending.Done.SetResult(isComplete);
+        }
+    }
+
+    private async Task<string> ReadNodeAsync(NodeLog log, LogOptions options, CancellationToken life)
+    {
+        var id = _context.Ids.Next();
+        var pending = _pending[id] = new PendingLog(log, life);
+        var missing = NodeLog.Truncated;
+        try
+        {
+            return missing = await RequestAsync(id, pending, options);
+        }
+        finally
+        {
+            _pending.TryRemove(id, out _);
+            if (missing.Length > 0)
+                _sessions.Find(log.Node)?.TrySend(new LogCancel { RequestId = id });
+        }
+    }
+
+    /// <returns>why the log is incomplete; empty when it is complete</returns>
+    private async Task<string> RequestAsync(string id, PendingLog pending, LogOptions options)
+    {
+        var (log, life) = pending;
+        var mayConnect = _context.Store.Current.Node(log.Node) is { IsDown: false };
+        var session = await _sessions.FindAsync(log.Node, mayConnect ? SessionTimeout : TimeSpan.Zero, life);
+        var request = new LogRequest { RequestId = id, Tasks = log.Tasks, Options = options };
+        if (session is null || !session.TrySend(request))
+            return Unavailable;
+        using var timer = CancellationTokenSource.CreateLinkedTokenSource(life);
+        var first = await Task.WhenAny(
+            pending.Opened.Task, session.Closed, Task.Delay(ResponseTimeout, _context.Time, timer.Token));
+        await timer.CancelAsync();
+        life.ThrowIfCancellationRequested();
+        if (pending.Opened.TrySetCanceled(CancellationToken.None))
+            return first == session.Closed ? Unavailable : "its node is not responding";
+        return await pending.Done.Task.WaitAsync(life) ? "" : NodeLog.Truncated;
+    }
+
+    private sealed record PendingLog(NodeLog Log, CancellationToken Life)
+    {
+        public TaskCompletionSource Opened { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>Whether the upload was complete.</summary>
+        public TaskCompletionSource<bool> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

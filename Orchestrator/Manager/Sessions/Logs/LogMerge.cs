@@ -1,0 +1,83 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Threading.Channels;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Sessions.Logs;
+
+/// <summary>Merges the logs of several nodes by time.</summary>
+internal static class LogMerge
+{
+    /// <summary>Lines buffered for each node; beyond that its agent waits for the reader.</summary>
+    private const int BufferedLines = 64;
+
+    /// <summary>How long a silent node holds up the others, since its lines may be older.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>A followed node may stay silent indefinitely.</summary>
+    private static readonly TimeSpan FollowPatience = TimeSpan.FromMilliseconds(500);
+
+    /// <param name="read">fills a node's part, and returns why it is incomplete, or an empty string</param>
+    public static async IAsyncEnumerable<LogLine> ReadAsync(
+        ILookup<NodeId, TaskId> tasks, bool follow, Func<NodeLog, CancellationToken, Task<string>> read,
+        TimeProvider time, [EnumeratorCancellation] CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        NodeLog[] logs =
+            [.. tasks.Select(node => new NodeLog(node.Key, [.. node], Channel.CreateBounded<LogLine>(BufferedLines)))];
+        var reading = Task.WhenAll(logs.Select(log => log.Lines.Writer.EndWithAsync(FillAsync(log, life.Token))));
+        var merge = new TimeMerge<LogLine>(
+            line => line.Timestamp, follow ? FollowPatience : Patience, follow ? time.GetUtcNow() : null, time);
+        try
+        {
+            await foreach (var line in merge.ReadAsync([.. logs.Select(log => log.Lines.Reader)], ct))
+                yield return line;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await reading;
+        }
+
+        async Task FillAsync(NodeLog log, CancellationToken until)
+        {
+            if (await read(log, until) is { Length: > 0 } missing)
+                await log.Lines.Writer.WriteAsync(Notice(log.Tasks[0], missing, time.GetUtcNow()), until);
+        }
+    }
+
+    /// <summary>A line that reports a gap in the log.</summary>
+    public static LogLine Notice(TaskId task, string text, DateTimeOffset now) => new()
+    {
+        TaskId = task,
+        Stream = LogStream.System,
+        Timestamp = now,
+        Text = Encoding.UTF8.GetBytes(text + "\n"),
+    };
+}
+
+/// <summary>One node's part of a merged log.</summary>
+/// <param name="Lines">received, and not yet merged</param>
+internal sealed record NodeLog(NodeId Node, ImmutableArray<TaskId> Tasks, Channel<LogLine> Lines)
+{
+    public const string Truncated = "the log stream from its node was interrupted";
+
+    /// <summary>Reads the agent's frames as fast as the merge takes them.</summary>
+    /// <returns>false when the input ended without <see cref="LogEnd"/></returns>
+    /// <exception cref="InvalidDataException">a malformed frame, or a line of another task</exception>
+    public async Task<bool> ReceiveAsync(Stream input, CancellationToken ct)
+    {
+        HashSet<TaskId> requested = [.. Tasks];
+        var isComplete = false;
+        while (await FrameStream.ReadFrameAsync<LogMessage>(input, FrameLimits.Log, ct) is { } message)
+        {
+            isComplete = message is LogEnd;
+            if (message is not LogLine line)
+                continue;
+            if (!requested.Contains(line.TaskId))
+                throw new InvalidDataException($"the agent sent an unrequested log line of task {line.TaskId}");
+            await Lines.Writer.WriteAsync(line, ct);
+        }
+        return isComplete;
+    }
+}

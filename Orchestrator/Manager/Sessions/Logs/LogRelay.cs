@@ -1,0 +1,119 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Sessions.Logs;
+
+/// <summary>Lets a follower read logs through the leader's <see cref="LogBroker"/>.</summary>
+/// <param name="identity">a manager's</param>
+/// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
+public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<string> leaderAddress)
+{
+    private readonly ClusterConnector _connector = ClusterConnector.ForNode(identity, time);
+
+    /// <summary>
+    /// As <see cref="LogBroker.ReadAsync"/>; when the leader is lost meanwhile, the last line is one of
+    /// <see cref="LogStream.System"/> that says so.
+    /// </summary>
+    /// <param name="tasks">the tasks by the node they run on</param>
+    public async IAsyncEnumerable<LogLine> ReadAsync(
+        ILookup<NodeId, TaskId> tasks, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
+    {
+        if (tasks.Count == 0)
+            yield break;
+        var missing = "no logs: the cluster has no leader; try again in a moment";
+        if (leaderAddress() is { Length: > 0 } leader)
+        {
+            using var call = new LogRelayCall(leader, _connector, time);
+            await call.OpenAsync(tasks, options, ct);
+            while (await call.NextAsync(ct) is { } line)
+                yield return line;
+            missing = call.Missing;
+        }
+        if (missing.Length > 0)
+            yield return LogMerge.Notice(tasks.First().First(), missing, time.GetUtcNow());
+    }
+}
+
+/// <summary>One reading of logs at another manager, over a connection of its own.</summary>
+/// <param name="leader"><c>ip:port</c></param>
+internal sealed class LogRelayCall(string leader, ClusterConnector connector, TimeProvider time) : IDisposable
+{
+    /// <summary>For the connection and the headers of the answer; lines may come at any time after that.</summary>
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly HttpClient _client = connector.CreateStreamingClient(leader, Defaults.HeartbeatPeriod);
+    private HttpResponseMessage? _response;
+    private Stream? _lines;
+
+    /// <summary>Why the log is not whole; empty when it is, or has not ended yet.</summary>
+    public string Missing { get; private set; } = "";
+
+    /// <summary>Asks for the logs. A failure is in <see cref="Missing"/>.</summary>
+    public async Task OpenAsync(ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct)
+    {
+        var request = new TaskLogsRequest
+        {
+            Nodes = [.. tasks.Select(node => new NodeTasks { NodeId = node.Key, Tasks = [.. node] })],
+            Options = options,
+        };
+        using var limit = new CancellationTokenSource(AnswerTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            _lines = await PostAsync(RecordSerializer.Serialize(request), either.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            Missing = $"no logs: the manager at {leader} did not respond within {AnswerTimeout.TotalSeconds:0} s";
+        }
+        catch (Exception e) when (!ct.IsCancellationRequested && e is HttpRequestException or IOException)
+        {
+            Missing = $"no logs: {PeerException.In(e)?.Message ?? e.Message}";
+        }
+    }
+
+    /// <returns>null at the end, and when the rest is <see cref="Missing"/></returns>
+    public async Task<LogLine?> NextAsync(CancellationToken ct)
+    {
+        if (_lines is null)
+            return null;
+        try
+        {
+            var message = await FrameStream.ReadFrameAsync<LogMessage>(_lines, FrameLimits.Log, ct);
+            if (message is null)
+                Missing = $"the log stream from the manager at {leader} was interrupted";
+            return message as LogLine;
+        }
+        catch (Exception e) when (!ct.IsCancellationRequested
+            && e is HttpRequestException or IOException or InvalidDataException)
+        {
+            Missing = $"the log stream from the manager at {leader} was interrupted: {e.Message}";
+            return null;
+        }
+    }
+
+    public void Dispose()
+    {
+        _response?.Dispose();
+        _client.Dispose();
+    }
+
+    private async Task<Stream> PostAsync(byte[] body, CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage(
+            HttpMethod.Post, new Uri(ClusterPaths.ManagerLogs, UriKind.Relative))
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new ByteArrayContent(body),
+        };
+        _response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
+        return _response.IsSuccessStatusCode
+            ? await _response.Content.ReadAsStreamAsync(ct)
+            : throw new IOException(
+                $"the manager at {leader} refused the request: {await RefusalText.ReadAsync(_response, ct)}");
+    }
+}

@@ -1,0 +1,50 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>
+/// Records whether a node that is down still carries traffic. <see cref="ServiceRoutes"/> keeps a service's last tasks
+/// on such a node in the load balancer, and the names and routes of its tasks with data.
+/// </summary>
+internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter writer)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await Task.Delay(Interval, context.Time, ct);
+            await CheckAsync(ct);
+        }
+    }
+
+    internal async Task CheckAsync(CancellationToken ct)
+    {
+        var state = context.Store.Current;
+        if (state.Level < Formats.Volumes)
+            return;
+        var down = state.Nodes.Values.Where(node => node is { IsDown: true, Number: not 0, Status.HasLeft: false }
+            && state.TasksOn(node.Id).Values.Any(
+                task => !task.Addresses.IsEmpty && ServiceRoutes.IsWanted(task) && task.Status.State.HoldsResources()))
+            .ToArray();
+        if (down.Length == 0)
+            return;
+        var responding = await context.ProbeDataPaths([.. down.Select(node => node.Number)], ct);
+        try
+        {
+            await Task.WhenAll(down.Select(node => RecordAsync(node, responding?.Contains(node.Number) == false, ct)));
+        }
+        catch (ProposalException)
+        {
+            // The next round probes and writes again.
+        }
+    }
+
+    private Task<bool> RecordAsync(Node probed, bool isDown, CancellationToken ct) => writer.ChangeAsync(
+        probed.Id,
+        node => node.Status == probed.Status && node.Status.IsDataPathDown != isDown
+            ? node with { Status = node.Status with { IsDataPathDown = isDown }, Meta = node.Meta.Touched(context.Now) }
+            : null,
+        ct);
+}

@@ -1,0 +1,111 @@
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>
+/// The settings and certificates that all proxies receive, and which services depend on which stored objects. Pure.
+/// </summary>
+internal sealed record GatewayRoutes
+{
+    private const string AnyDomain = "domain ";
+
+    public static GatewayRoutes None { get; } = new();
+
+    /// <summary>Null while no service has a domain.</summary>
+    public ProxySettings? Settings { get; private init; }
+
+    /// <summary>By host. If services share a host, the first by id that has a certificate supplies it.</summary>
+    public SortedMap<ServedCertificate> Certificates { get; private init; } = SortedMap<ServedCertificate>.Empty;
+
+    /// <summary>Service ids by an element of <see cref="InputsOf"/> followed by the id.</summary>
+    private SortedMap<string> Dependents { get; init; } = SortedMap<string>.Empty;
+
+    /// <summary>Index keys for the stored objects from which the service's routes are derived.</summary>
+    public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
+        http is not { Routes.IsEmpty: false } ? [] :
+        [
+            AnyDomain,
+            .. http.Routes.Select(route => HostKey(route.Host)).Distinct(StringComparer.Ordinal),
+            .. GatewayOptions.Certificates.Of(service.Spec).Append(GatewayOptions.BasicAuth.Of(service.Spec))
+                .Where(name => name.Length > 0).Select(name => SecretKey(service.Namespace, name)),
+        ];
+
+    /// <summary>Services whose rows may change although the services themselves did not.</summary>
+    public IEnumerable<string> AffectedBy(StateSnapshot before, StateSnapshot after)
+    {
+        if (Dependents.IsEmpty)
+            return [];
+        if (!ReferenceEquals(CertificateSources.SettingsOf(before), CertificateSources.SettingsOf(after)))
+            return DependentsOf(AnyDomain);
+        return MapDifference.Between(before.Secrets, after.Secrets)
+            .SelectMany(change => new[] { change.Before, change.After }).OfType<Secret>()
+            .Select(secret => SecretKey(secret.Namespace, secret.Name))
+            .Concat(MapDifference.Between(before.All(StoredKinds.Certificates), after.All(StoredKinds.Certificates))
+                .Select(change => HostKey(change.Key)))
+            .SelectMany(DependentsOf);
+    }
+
+    /// <returns>this object if nothing has changed</returns>
+    public GatewayRoutes After(StateSnapshot state, SortedMap<ServiceRoutes> before, SortedMap<ServiceRoutes> after)
+    {
+        var (index, hosts) = (Dependents.ToBuilder(), new HashSet<string>(StringComparer.Ordinal));
+        var isSame = true;
+        foreach (var service in MapDifference.Between(before, after))
+        {
+            var (old, now) = (service.Before ?? ServiceRoutes.None, service.After ?? ServiceRoutes.None);
+            if (!old.Certificates.SequenceEqual(now.Certificates))
+                hosts.UnionWith(old.Certificates.Concat(now.Certificates).Select(certificate => certificate.Host));
+            if (old.Inputs.SequenceEqual(now.Inputs))
+                continue;
+            isSame = false;
+            foreach (var input in old.Inputs)
+                index.Remove(input + service.Key);
+            foreach (var input in now.Inputs)
+                index[input + service.Key] = service.Key;
+        }
+        var next = isSame ? this : this with { Dependents = index.ToImmutable() };
+        return next.WithCertificates(hosts, after).WithSettings(state);
+    }
+
+    private GatewayRoutes WithCertificates(HashSet<string> hosts, SortedMap<ServiceRoutes> services)
+    {
+        if (hosts.Count == 0)
+            return this;
+        var certificates = Certificates.ToBuilder();
+        foreach (var host in hosts)
+        {
+            var served = DependentsOf(HostKey(host)).SelectMany(id => services[id].Certificates)
+                .FirstOrDefault(certificate => certificate.Host == host);
+            if (served is null)
+                certificates.Remove(host);
+            else if (served != Certificates.GetValueOrDefault(host))
+                certificates[host] = served;
+        }
+        return this with { Certificates = certificates.ToImmutable() };
+    }
+
+    private GatewayRoutes WithSettings(StateSnapshot state)
+    {
+        if (Dependents.IsEmpty)
+            return Settings is null ? this : this with { Settings = null };
+        var stored = state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
+        var settings = new ProxySettings
+        {
+            TrustedProxies = stored?.TrustedProxies ?? [],
+            ProxyProtocolPeers = stored?.ProxyProtocolPeers ?? [],
+            AcmeThumbprint = ServedCertificates.Thumbprint(state),
+        };
+        return Settings is not null && Canonical.Same(Settings, settings) ? this : this with { Settings = settings };
+    }
+
+    private IEnumerable<string> DependentsOf(string input) => Dependents.StartingWith(input).Select(pair => pair.Value);
+
+    private static string HostKey(string host) => $"host {host} ";
+
+    private static string SecretKey(string space, string name) =>
+        $"secret {Namespaces.Qualify(space, name).ToLowerInvariant()} ";
+}

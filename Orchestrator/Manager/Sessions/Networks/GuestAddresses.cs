@@ -1,0 +1,127 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>Addresses of containers that are no tasks, on attachable networks.</summary>
+internal sealed partial class GuestAddresses(DispatchingContext context, ILogger logger)
+{
+    private const int MaxAttempts = 20;
+    private const int MaxEndpointLength = 128;
+    private const int MaxNames = 256;
+
+    /// <summary>Gives the container an address; the one that it has when it asks again, or sends its names.</summary>
+    /// <exception cref="RefusedException">with what the engine's user should know</exception>
+    public async Task<AssignedNetwork> AttachAsync(NodeId node, AttachRequest request, CancellationToken ct)
+    {
+        var endpoint = request.Endpoint;
+        if (endpoint.Length is 0 or > MaxEndpointLength || !endpoint.All(char.IsAsciiLetterOrDigit))
+            throw Refused(StatusCodes.Status400BadRequest, "the container's network endpoint ID is not valid");
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var state = context.Store.Current;
+            if (state.Node(node) is null)
+                throw Admission.Removed(node);
+            if (state.Network(request.Network) is not { } network)
+                throw Refused(StatusCodes.Status409Conflict, "this network was removed");
+            if (!network.Spec.Attachable)
+                throw Refused(
+                    StatusCodes.Status409Conflict,
+                    $"network {network.Spec.Name} is not attachable: only service tasks can use it");
+            if (state.Containers.GetValueOrDefault(endpoint) is { } known)
+            {
+                if (known.NodeId != node || known.Address.Network != network.Id)
+                    throw Refused(
+                        StatusCodes.Status409Conflict, $"endpoint {endpoint} already belongs to another container");
+                if (await TryNameAsync(state, known, request.Names, ct))
+                    return Assigned(network, known.Address);
+                continue;
+            }
+            if (!request.Names.IsEmpty)
+                throw Refused(StatusCodes.Status409Conflict, "the container has left the network");
+            if (!FreeAddress.TryFind(state, network, endpoint, out var address))
+                throw Refused(
+                    StatusCodes.Status409Conflict, $"network {network.Spec.Name} has no address left: remove "
+                    + "containers or services from it, or use one with a larger subnet");
+            var container = new AttachedContainer
+            {
+                Endpoint = endpoint, Meta = ObjectMeta.New(context.Now), NodeId = node, Address = address,
+            };
+            if ((await context.Proposer.ProposeAsync(Transaction.Of(Change.Create(container)), ct)).Accepted)
+                return Assigned(network, address);
+        }
+        throw Busy();
+    }
+
+    /// <summary>The container has left; does nothing when it has no address.</summary>
+    public async Task DetachAsync(NodeId node, string endpoint, CancellationToken ct)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            if (context.Store.Current.Containers.GetValueOrDefault(endpoint) is not { } known
+                || known.NodeId != node
+                || (await context.Proposer.ProposeAsync(Transaction.Of(Change.Delete(known)), ct)).Accepted)
+                return;
+        }
+        throw Busy();
+    }
+
+    /// <summary>Takes back what containers of nodes have that were removed, or are lost for long.</summary>
+    public async Task ForgetLostAsync(CancellationToken ct)
+    {
+        var lost = Lost(context.Store.Current, context.Now);
+        if (lost.IsEmpty)
+            return;
+        try
+        {
+            await context.Proposer.ProposeAsync(new Transaction { Changes = lost }, ct);
+            LogForgotten(logger, lost.Length);
+        }
+        catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
+        {
+            LogNotForgotten(logger, e.Message); // the next look tries again
+        }
+    }
+
+    /// <summary>Pure.</summary>
+    internal static ImmutableArray<Change> Lost(StateSnapshot state, DateTimeOffset now) =>
+    [
+        .. state.Containers.Values
+            .Where(container => state.Node(container.NodeId) is not { Status: var status }
+                || (status.State == NodeState.Down && status.Since + Defaults.OrphanAfter <= now))
+            .Select(Change.Delete),
+    ];
+
+    /// <returns>false when the container has changed meanwhile</returns>
+    private async Task<bool> TryNameAsync(
+        StateSnapshot state, AttachedContainer container, ImmutableArray<string> names, CancellationToken ct)
+    {
+        if (names.IsEmpty || names.SequenceEqual(container.Names))
+            return true;
+        if (state.Level < Formats.Volumes)
+            throw Refused(StatusCodes.Status409Conflict, "a manager runs an older version of swarmnet: upgrade it");
+        if (names.Length > MaxNames || names.Any(string.IsNullOrEmpty))
+            throw Refused(StatusCodes.Status400BadRequest, $"a container may have up to {MaxNames} non-empty names");
+        var named = Change.Update(container with { Names = names });
+        return (await context.Proposer.ProposeAsync(Transaction.Of(named), ct)).Accepted;
+    }
+
+    private static AssignedNetwork Assigned(SwarmNetwork network, NetworkAddress address) => new()
+    {
+        Network = RouteTable.RowOf(network)!, Address = address.Address, Address6 = address.Address6,
+    };
+
+    private static RefusedException Refused(int status, string message) => new(status, message);
+
+    private static RefusedException Busy() =>
+        Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's networks keep changing: try again");
+
+    [LoggerMessage(LogLevel.Information, "Detached {Count} containers of lost nodes from their networks")]
+    private static partial void LogForgotten(ILogger logger, int count);
+
+    [LoggerMessage(LogLevel.Warning, "Cannot release the addresses of containers on lost nodes yet: {Why}")]
+    private static partial void LogNotForgotten(ILogger logger, string why);
+}

@@ -1,0 +1,102 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>Of which objects nodes may have to be told something else than before. Pure.</summary>
+internal sealed class RouteChanges
+{
+    private readonly StateSnapshot _before;
+    private readonly StateSnapshot _after;
+    private readonly HashSet<string> _nodes = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _networks = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _services = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _containers = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _hosts = new(StringComparer.Ordinal);
+
+    public RouteChanges(StateSnapshot before, StateSnapshot after)
+    {
+        (_before, _after) = (before, after);
+        foreach (var service in MapDifference.Between(before.Services, after.Services))
+            _services.Add(service.Key);
+        _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
+        foreach (var container in MapDifference.Between(before.Containers, after.Containers))
+            _containers.Add(container.Key);
+        var (old, names) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
+        Names = ReferenceEquals(old, names) ? [] : [.. MapDifference.Between(old, names).Select(name => name.Key)];
+        foreach (var network in MapDifference.Between(before.Networks, after.Networks))
+            Look(network);
+        foreach (var node in MapDifference.Between(before.Nodes, after.Nodes))
+            Look(node);
+        foreach (var task in MapDifference.Between(before.Tasks, after.Tasks))
+            Look(task.Before, task.After);
+    }
+
+    public IReadOnlyCollection<string> Nodes => _nodes;
+
+    public IReadOnlyCollection<string> Networks => _networks;
+
+    public IReadOnlyCollection<string> Services => _services;
+
+    public IReadOnlyCollection<string> Containers => _containers;
+
+    /// <summary>Ids of service names.</summary>
+    public IReadOnlyCollection<string> Names { get; }
+
+    /// <summary>Nodes whose tasks may be on other networks than before.</summary>
+    public IReadOnlyCollection<string> Hosts => _hosts;
+
+    public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
+
+    /// <summary>Others can send to what it has.</summary>
+    public static bool IsReached(Node? node) => node is { Number: not 0, IsDown: false };
+
+    /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>
+    public static bool MayCarryTraffic(Node? node) =>
+        node is { Number: not 0, Status: { IsDataPathDown: false, HasLeft: false } };
+
+    private void Look(MapChange<SwarmNetwork> network)
+    {
+        _networks.Add(network.Key);
+        // Services that name no network are on it.
+        if ((network.After ?? network.Before)!.Spec.Ingress)
+            _services.UnionWith(_after.Services.Keys);
+    }
+
+    private void Look(MapChange<Node> node)
+    {
+        _nodes.Add(node.Key);
+        if (IsReached(node.Before) == IsReached(node.After) && node.Before?.Number == node.After?.Number
+            && MayCarryTraffic(node.Before) == MayCarryTraffic(node.After))
+            return;
+        foreach (var task in _before.TasksOn(new(node.Key)).Values.Concat(_after.TasksOn(new(node.Key)).Values))
+            if (!task.Addresses.IsEmpty)
+                _services.Add(task.ServiceId.Value);
+        foreach (var container in _after.Containers.Values.Where(container => container.NodeId.Value == node.Key))
+            _containers.Add(container.Key);
+    }
+
+    private void Look(ServiceTask? before, ServiceTask? after)
+    {
+        if (before is not null && after is not null
+            && before.NodeId == after.NodeId
+            && before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
+            && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
+            && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
+            && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
+            && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
+            && before.Status.Detected == after.Status.Detected
+            && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan()))
+            return;
+        if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })
+            _services.Add((after ?? before)!.ServiceId.Value);
+        if (before?.NodeId is { } left && IsOnNetworks(_before, before))
+            _hosts.Add(left.Value);
+        if (after?.NodeId is { } host && IsOnNetworks(_after, after))
+            _hosts.Add(host.Value);
+    }
+
+    private static bool IsOnNetworks(StateSnapshot state, ServiceTask task) =>
+        !task.Addresses.IsEmpty || !state.SpecOf(task).Template.Networks.IsEmpty;
+}

@@ -1,0 +1,35 @@
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>Whom it concerns that a table follows on another one. Pure.</summary>
+internal sealed class RouteNews
+{
+    private readonly RouteTable _after;
+    private readonly bool _isForAll;
+    private readonly ImmutableArray<ServiceRoutes> _services;
+
+    public RouteNews(RouteTable before, RouteTable after)
+    {
+        var (old, now) = (before.Routes, after.Routes);
+        _after = after;
+        // Containers are on attachable networks, which every node knows.
+        _isForAll = old.DataPort != now.DataPort || !ReferenceEquals(old.Nodes, now.Nodes)
+            || !ReferenceEquals(old.Networks, now.Networks) || !ReferenceEquals(old.Containers, now.Containers)
+            || !ReferenceEquals(old.Gateway, now.Gateway) || !ReferenceEquals(old.Names, now.Names);
+        _services =
+        [
+            .. MapDifference.Between(old.Services, now.Services)
+                .SelectMany(change => new[] { change.Before, change.After })
+                .OfType<ServiceRoutes>(),
+        ];
+    }
+
+    public bool Concerns(NodeId node)
+    {
+        if (_isForAll)
+            return true;
+        var carried = _services.IsEmpty ? [] : _after.CarriedBy(node);
+        return _services.Any(service => service.IsToldWith(carried));
+    }
+}

@@ -1,0 +1,177 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>One state of the cluster, with all that nodes are told of its networks. Pure.</summary>
+internal sealed record RouteTable
+{
+    private static readonly RouteTable Empty = new();
+
+    private RouteTable()
+    {
+    }
+
+    public StateSnapshot State { get; private init; } = StateSnapshot.Empty;
+
+    public Routes Routes { get; private init; } = Routes.None;
+
+    /// <summary>Another number for each change of <see cref="Routes"/>.</summary>
+    public ulong Version { get; private init; }
+
+    /// <summary>By the node: the networks of the tasks that it has.</summary>
+    private SortedMap<ImmutableArray<NetworkId>> Joined { get; init; } = SortedMap<ImmutableArray<NetworkId>>.Empty;
+
+    /// <summary>Containers may join them on every node.</summary>
+    private ImmutableArray<NetworkId> Attachable { get; init; } = [];
+
+    public static RouteTable Of(StateSnapshot state) => Empty.After(state);
+
+    /// <summary>The networks that a node is told of.</summary>
+    public ImmutableArray<NetworkId> CarriedBy(NodeId node)
+    {
+        var joined = Joined.GetValueOrDefault(node.Value, []);
+        return joined.IsEmpty ? Attachable : Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
+    }
+
+    /// <summary>The table of a later state; it costs what has changed.</summary>
+    public RouteTable After(StateSnapshot state)
+    {
+        var changes = new RouteChanges(State, state);
+        var networks = Put(Routes.Networks, changes.Networks, id => RowOf(state.Network(new(id))));
+        changes.AddServices(Routes.Gateway.AffectedBy(State, state));
+        var services = Put(Routes.Services, changes.Services, id => ServiceRoutes.Of(
+            state, new(id), Routes.Services.GetValueOrDefault(id)));
+        var routes = new Routes
+        {
+            DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
+            Nodes = Put(Routes.Nodes, changes.Nodes, id => RowOf(state.Node(new(id)))),
+            Networks = networks,
+            Services = services,
+            ServicesByNetwork = Index(services),
+            Gateway = Routes.Gateway.After(state, Routes.Services, services),
+            Containers = Put(Routes.Containers, changes.Containers, id => RowOf(
+                state, state.Containers.GetValueOrDefault(id))),
+            Names = Put(Routes.Names, changes.Names, id => ServiceNameRoutes.RowOf(
+                state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
+        };
+        var isSame = routes.AreSameAs(Routes);
+        return new RouteTable
+        {
+            State = state,
+            Routes = isSame ? Routes : routes,
+            Version = isSame ? Version : Version + 1,
+            Joined = Join(state, changes.Hosts),
+            Attachable = ReferenceEquals(networks, Routes.Networks)
+                ? Attachable
+                : [.. networks.Values.Where(network => network.Attachable).Select(network => network.Id)],
+        };
+    }
+
+    private static SortedMap<T> Put<T>(SortedMap<T> rows, IReadOnlyCollection<string> changed, Func<string, T?> rowOf)
+        where T : class
+    {
+        if (changed.Count == 0)
+            return rows;
+        var (next, isSame) = (rows.ToBuilder(), true);
+        foreach (var key in changed)
+        {
+            var (before, after) = (rows.GetValueOrDefault(key), rowOf(key));
+            if (ReferenceEquals(before, after) || (before is not null && before.Equals(after)))
+                continue;
+            isSame = false;
+            if (after is null)
+                next.Remove(key);
+            else
+                next[key] = after;
+        }
+        return isSame ? rows : next.ToImmutable();
+    }
+
+    private SortedMap<string> Index(SortedMap<ServiceRoutes> services)
+    {
+        var index = Routes.ServicesByNetwork.ToBuilder();
+        foreach (var service in MapDifference.Between(Routes.Services, services))
+        {
+            var (before, after) = (service.Before?.Networks ?? [], service.After?.Networks ?? []);
+            foreach (var network in before.Except(after))
+                index.Remove($"{network.Value}/{service.Key}");
+            foreach (var network in after.Except(before))
+                index[$"{network.Value}/{service.Key}"] = service.Key;
+        }
+        return index.ToImmutable();
+    }
+
+    private SortedMap<ImmutableArray<NetworkId>> Join(StateSnapshot state, IReadOnlyCollection<string> hosts)
+    {
+        if (hosts.Count == 0)
+            return Joined;
+        var joined = Joined.ToBuilder();
+        foreach (var host in hosts)
+        {
+            var networks = state.TasksOn(new(host)).Values
+                .Where(task => task.Status.State.HoldsResources())
+                .SelectMany(task => NetworksOf(state, task))
+                .Distinct()
+                .ToImmutableArray();
+            if (networks.IsEmpty)
+                joined.Remove(host);
+            else
+                joined[host] = networks;
+        }
+        return joined.ToImmutable();
+    }
+
+    /// <summary>The cluster's networks that the task is on, also those on which it has no address yet.</summary>
+    private static IEnumerable<NetworkId> NetworksOf(StateSnapshot state, ServiceTask task) =>
+        state.SpecOf(task).Template.Networks
+            .Where(joined => !NodeNetworks.Has(joined.Network))
+            .Select(joined => new NetworkId(joined.Network))
+            .Concat(task.Addresses.Select(address => address.Network));
+
+    private static RoutedNode? RowOf(Node? node) => node is null or { Number: 0 } ? null : new RoutedNode
+    {
+        Number = node.Number,
+        Address = node.Description.Networking is { DataAddress.Length: > 0 } networking
+            ? networking.DataAddress
+            : node.Status.Address,
+        PublicKey = node.Description.Networking?.PublicKey ?? "",
+    };
+
+    private static RoutedTask? RowOf(StateSnapshot state, AttachedContainer? container) =>
+        container is not null && RouteChanges.IsReached(state.Node(container.NodeId))
+            ? new RoutedTask
+            {
+                Id = new TaskId(container.Endpoint),
+                Node = state.Node(container.NodeId)!.Number,
+                Addresses = [container.Address],
+                Name = container.Names.FirstOrDefault(""),
+                Aliases = [.. container.Names.Skip(1)],
+                Serves = true,
+            }
+            : null;
+
+    public static RoutedNetwork? RowOf(SwarmNetwork? network) => network is null ? null : new RoutedNetwork
+    {
+        Id = network.Id,
+        Number = network.Number,
+        Name = network.Spec.Name,
+        Namespace = network.Namespace,
+        IsShared = !network.SharedWith.IsEmpty,
+        Subnet = network.Subnet,
+        ExtraSubnets = network.ExtraSubnets,
+        Gateway = network.Gateway,
+        Subnet6 = network.Subnet6,
+        HidesIpv6 = !network.Spec.Ipv6,
+        Gateway6 = network.Gateway6,
+        Internal = network.Spec.Internal,
+        Ingress = network.Spec.Ingress,
+        Attachable = network.Spec.Attachable,
+        Encrypted = network.Spec.IsEncrypted,
+        ForeignDriver = network.Spec.Driver == NetworkSpec.Overlay ? "" : network.Spec.Driver,
+        ConfigFrom = network.Spec.ConfigFrom,
+        Options = network.Spec.Options,
+        Stack = network.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
+    };
+}

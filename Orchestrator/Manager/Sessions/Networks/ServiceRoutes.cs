@@ -1,0 +1,216 @@
+using Orchestrator.Control.Certificates;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>A service with its tasks, as nodes are told of them. Pure.</summary>
+internal sealed record ServiceRoutes
+{
+    public static ServiceRoutes None { get; } = new();
+
+    /// <summary>null: the service is gone, and the last of its tasks are ending.</summary>
+    public RoutedService? Service { get; private init; }
+
+    /// <summary>Tasks that have addresses and are on their nodes, by id.</summary>
+    public SortedMap<RoutedTask> Tasks { get; private init; } = SortedMap<RoutedTask>.Empty;
+
+    /// <summary>Who is on one of them is told.</summary>
+    public ImmutableArray<NetworkId> Networks { get; private init; } = [];
+
+    public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
+
+    /// <inheritdoc cref="GatewayRoutes.InputsOf"/>
+    public ImmutableArray<string> Inputs { get; private init; } = [];
+
+    /// <summary>Every node forwards the traffic for its published ports and domains.</summary>
+    private bool IsPublished { get; init; }
+
+    /// <param name="before">of an earlier state; rows that say the same stay the same objects</param>
+    /// <returns>null when there is nothing to tell</returns>
+    public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
+    {
+        var service = state.Service(id);
+        var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
+        var told = service is null ? null : RowOf(state, service);
+        var hasDomain = told?.Http is { Routes.IsEmpty: false };
+        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, service);
+        var isLastResort = !state.TasksOf(id).Values.Any(
+            task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
+        foreach (var task in state.TasksOf(id).Values)
+        {
+            if (RowOf(state, task, service, isLastResort) is not { } row)
+                continue;
+            tasks.Add(row);
+            networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
+            isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
+                || (service is null && GatewayOptions.Domains.IsSet(state.SpecOf(task)));
+        }
+        networks.UnionWith(told?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
+        if (told is null && tasks.Count == 0)
+            return null;
+        var next = new ServiceRoutes
+        {
+            Service = before?.Service is { } known && told is not null && Canonical.Same(known, told) ? known : told,
+            Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
+            Networks = [.. networks.Select(network => new NetworkId(network))],
+            IsPublished = isPublished,
+            Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
+            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, told?.Http),
+        };
+        return before is not null && next.IsSameAs(before) ? before : next;
+    }
+
+    /// <param name="carried">the networks that a node is told of</param>
+    public bool IsToldWith(ImmutableArray<NetworkId> carried) => IsPublished || Networks.Any(carried.Contains);
+
+    /// <summary>A node that loses the routes to the tasks resets the requests that are still in flight.</summary>
+    private static bool HadDomain(StateSnapshot state, Service? service) =>
+        service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
+        && GatewayOptions.Domains.IsSet(previous.Spec);
+
+    /// <summary>Its node has it, and others can reach it there.</summary>
+    /// <param name="isLastResort">no task serves on a node that is up, so those on nodes that are down are used</param>
+    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool isLastResort) =>
+        !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
+            && task.NodeId is { } id && state.Node(id) is { } node
+        && (RouteChanges.IsReached(node) || (RouteChanges.MayCarryTraffic(node)
+            && ((isLastResort && Serves(task)) || (IsWanted(task) && HasData(state, task, node)))))
+            ? new RoutedTask
+            {
+                Id = task.Id,
+                Service = task.ServiceId,
+                Name = state.NameOf(task),
+                Namespace = state.SpecOf(task).Namespace,
+                Node = node.Number,
+                Addresses = DefaultRouteFirst(state, task),
+                Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
+                Subdomain = IdentityOptions.Subdomain.Of(state.SpecOf(task)),
+                IsWanted = IsWanted(task),
+                Revision = task.Revision,
+                HttpPort = HttpServices.InferredPort(state, task),
+                Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
+                HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
+                    joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
+                Serves = isLastResort ? Serves(task) || MayResume(task) : Serves(task) && RouteChanges.IsReached(node),
+                Ports = service is null || service.TemplateRevision == task.Revision
+                    ? []
+                    : OtherPorts(state.SpecOf(task).Endpoint?.Ports ?? [], service.IngressPorts),
+            }
+            : null;
+
+    /// <summary>Other replicas are no substitute for such a task: its peers need its name and its route.</summary>
+    private static bool HasData(StateSnapshot state, ServiceTask task, Node node) =>
+        WritableMounts.Of(state.SpecOf(task).Template).Any()
+        || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(node));
+
+    /// <summary>
+    /// Published ports and proxies use the first address, which must be on the interface that replies leave by:
+    /// otherwise <c>rp_filter</c> drops the request, and a UDP reply has the wrong source. The node prefers a network
+    /// that is not internal, and then one on which the task has an IPv6 address.
+    /// </summary>
+    private static ImmutableArray<NetworkAddress> DefaultRouteFirst(StateSnapshot state, ServiceTask task)
+    {
+        if (task.Addresses.Length == 1)
+            return task.Addresses;
+        var publishes = state.SpecOf(task).Endpoint is { Ports.IsEmpty: false };
+        return
+        [
+            .. task.Addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })
+                .ThenByDescending(address => address.Address6.Length > 0
+                    && (publishes || state.Network(address.Network) is { Spec.Ipv6: true })),
+        ];
+    }
+
+    /// <summary>What is published anew with another target leads to the former one at tasks of before.</summary>
+    /// <param name="own">as the task was made</param>
+    /// <param name="now">as the service publishes them now</param>
+    private static ImmutableArray<PortConfig> OtherPorts(
+        ImmutableArray<PortConfig> own, ImmutableArray<PortConfig> now)
+    {
+        return [.. now.Select(port => port with { Target = TargetOf(port) }).Except(now)];
+
+        uint TargetOf(PortConfig port)
+        {
+            var known = own.Where(had => had.Mode == port.Mode && had.Protocol == port.Protocol).ToArray();
+            return (known.FirstOrDefault(had => had.Published == port.Published)
+                ?? known.FirstOrDefault(had => had.Target == port.Target))?.Target ?? 0;
+        }
+    }
+
+    /// <summary>New connections may go to it.</summary>
+    public static bool Serves(ServiceTask task) => task.Status.Serves && task.Desired <= TaskState.Complete
+        && (task.Suspension is null || Suspensions.HasResumed(task));
+
+    /// <summary>
+    /// Its node may resume the task while no manager can update the routes. It therefore keeps the traffic that no
+    /// other task could take.
+    /// </summary>
+    public static bool MayResume(ServiceTask task) => task.Suspension is not null && IsWanted(task)
+        && task.Suspension.PhaseIn(task.Status) is not null;
+
+    public static bool IsWanted(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
+
+    private static RoutedService? RowOf(StateSnapshot state, Service service)
+    {
+        var networks = state.NetworksOf(service.Spec);
+        if (networks.IsEmpty)
+            return null;
+        return new RoutedService
+        {
+            Id = service.Id,
+            Name = service.Spec.Name,
+            Namespace = service.Namespace,
+            Endpoints = [.. networks.Select(network => EndpointOf(service, network))],
+            Ports = service.IngressPorts,
+            BySource = ServiceOptions.BalanceBySource.Of(service.Spec),
+            Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
+            PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
+            Http = HttpServices.Of(state, service),
+            Policy = NetworkPolicies.Of(state, service),
+        };
+    }
+
+    private static RoutedEndpoint EndpointOf(Service service, SwarmNetwork network)
+    {
+        var address = service.VirtualAddresses.FirstOrDefault(known => known.Network == network.Id);
+        var attachment = service.Spec.Template.Networks.FirstOrDefault(joined => joined.Network == network.Id.Value);
+        return new RoutedEndpoint
+        {
+            Network = network.Id,
+            Address = address?.Address ?? "",
+            Address6 = address?.Address6 ?? "",
+            Aliases = attachment?.Aliases ?? [],
+        };
+    }
+
+    private static SortedMap<RoutedTask> Merge(SortedMap<RoutedTask> before, List<RoutedTask> tasks)
+    {
+        var merged = before.ToBuilder();
+        foreach (var task in tasks)
+            if (!before.TryGetValue(task.Id.Value, out var known) || !SaysSame(known, task))
+                merged[task.Id.Value] = task;
+        if (merged.Count > tasks.Count)
+            foreach (var gone in before.Keys.Except(tasks.Select(task => task.Id.Value), StringComparer.Ordinal))
+                merged.Remove(gone);
+        return merged.ToImmutable();
+    }
+
+    private static bool SaysSame(RoutedTask one, RoutedTask other) =>
+        one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
+        && one.HttpPort == other.HttpPort && one.Revision == other.Revision
+        && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
+        && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
+        && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan());
+
+    private bool IsSameAs(ServiceRoutes other) =>
+        ReferenceEquals(Service, other.Service) && ReferenceEquals(Tasks, other.Tasks)
+        && IsPublished == other.IsPublished && Networks.AsSpan().SequenceEqual(other.Networks.AsSpan())
+        && Inputs.SequenceEqual(other.Inputs) && Certificates.SequenceEqual(other.Certificates);
+}

@@ -1,0 +1,36 @@
+using Orchestrator.Core.Primitives.Templates;
+using Orchestrator.Core.Templating;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>The DNS names that an engine would register for a task's container. Pure.</summary>
+internal static class TaskAliases
+{
+    /// <summary>The short container id is also the default host name.</summary>
+    private const int ShortId = 12;
+
+    public static ImmutableArray<string> Of(ServiceTask task, ServiceSpec spec, Node node)
+    {
+        ImmutableArray<string> names = task.Status.Container?.ContainerId is { Length: >= ShortId } id
+            ? [id[..ShortId]]
+            : [];
+        return Hostname(task, spec, node) is { Length: > 0 } hostname ? names.Add(hostname) : names;
+    }
+
+    private static string Hostname(ServiceTask task, ServiceSpec spec, Node node)
+    {
+        var template = spec.Template.Container.Hostname;
+        if (template.Length == 0 && !spec.Template.PodContainers().IsEmpty)
+            return task.Id.Value; // the default host name of a pod
+        if (!template.Contains('{'))
+            return template;
+        try
+        {
+            return TemplateExpander.Expand(template, TemplateContext.Of(task, spec, node));
+        }
+        catch (TemplateException)
+        {
+            return ""; // the agent rejects the task with this error
+        }
+    }
+}

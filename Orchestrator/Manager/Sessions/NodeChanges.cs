@@ -1,0 +1,87 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Sessions.Volumes;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>What becomes of a node's row when the node is heard of, or is not. Pure; null = nothing changes.</summary>
+internal static class NodeChanges
+{
+    public const string HeartbeatFailure = "heartbeat failure";
+    public const string Left = NodeStatus.Left;
+
+    /// <summary>The node has a session.</summary>
+    /// <param name="address">IP address that the manager sees</param>
+    /// <param name="state">managers are told no more of the node than all of them can read</param>
+    public static Node? Connected(
+        Node node, NodeDescription description, string address, DateTimeOffset now, StateSnapshot state)
+    {
+        if (state.Level < Formats.Networks && description.Networking is not null)
+            description = description with { Networking = null };
+        if (state.Level < Formats.Images && description.Abilities != AgentAbilities.None)
+            description = description with { Abilities = AgentAbilities.None };
+        if (state.Level < Formats.Volumes && description.Volumes is not null)
+            description = description with { Volumes = null };
+        if (description.Volumes is { } inventory)
+            description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
+        if (state.Level < Formats.Volumes && description.Networking is { } full)
+            description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
+        if (state.Level < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
+            description = description with { Networking = failing with { ProxyError = "" } };
+        // An older leader would ignore it, and older managers would derive other events.
+        if (state.Level < Formats.Usage)
+            description = description.WithMemoryPressure("");
+        var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
+        var status = node.IsReady
+            ? node.Status with { Address = address }
+            : new NodeStatus { State = NodeState.Ready, Address = address, Since = now };
+        return status == node.Status && number == node.Number && Canonical.Same(description, node.Description)
+            ? null
+            : node with
+            {
+                Status = status, Description = description, Number = number, Meta = node.Meta.Touched(now),
+            };
+    }
+
+    /// <summary>Not heard of for some time: it may be back at once, or lost.</summary>
+    /// <param name="hasHungUp">its host has ended the session</param>
+    public static Node? Suspect(Node node, bool hasHungUp, DateTimeOffset now)
+    {
+        if (!node.IsReady)
+            return null;
+        var message = hasHungUp ? NodeStatus.WithoutDaemon : "missed heartbeats";
+        var status = node.Status with { State = NodeState.Unknown, Message = message, Since = now };
+        return node with { Status = status, Meta = node.Meta.Touched(now) };
+    }
+
+    /// <summary>Not heard of for so long that it counts as lost.</summary>
+    /// <param name="hasHungUp">its host has ended the session</param>
+    public static Node? Lost(Node node, bool hasHungUp, DateTimeOffset now) => Down(
+        node, HeartbeatFailure + (hasHungUp || node.Status.HasNoDaemon ? $"; {NodeStatus.WithoutDaemon}" : ""), now);
+
+    /// <summary>It has stopped its tasks before it said farewell.</summary>
+    public static Node? Gone(Node node, bool hasExclusiveTasks, DateTimeOffset now)
+    {
+        var gone = Down(node, Left, now);
+        return hasExclusiveTasks && gone is not null ? gone with { Status = gone.Status.AsFenced() } : gone;
+    }
+
+    public static Node? Down(Node node, string message, DateTimeOffset now)
+    {
+        if (node.IsDown)
+            return null;
+        var status = node.Status with { State = NodeState.Down, Message = message, Since = now };
+        return node with { Status = status, Meta = node.Meta.Touched(now) };
+    }
+
+    /// <summary>A node that has just got its certificate and has not connected yet.</summary>
+    public static Node Joined(NodeId id, NodeRole role, JoinRequest request, DateTimeOffset now) => new()
+    {
+        Id = id,
+        Meta = ObjectMeta.New(now),
+        Spec = new NodeSpec { Role = role, Availability = request.Availability },
+        Description = new NodeDescription { Hostname = request.Hostname },
+        Status = new NodeStatus { State = NodeState.Unknown, Message = "joined, not connected yet", Since = now },
+    };
+}

@@ -1,0 +1,64 @@
+using System.Threading.Channels;
+using Orchestrator.Manager.Sessions.Networks;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>A connected node, as the rest of the manager sees it. Any thread may call it, also after its end.</summary>
+/// <param name="since">by the timestamps of the clock</param>
+internal sealed class NodeSession(NodeId node, long since)
+{
+    /// <summary>Messages that may wait for a slow agent; one more ends its session.</summary>
+    public const int QueueLimit = 64;
+
+    private readonly TaskCompletionSource<string> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Channel<bool> _nudges = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+
+    private volatile bool _hasBegun;
+    private volatile AgentHello? _hello;
+
+    public NodeId Node { get; } = node;
+
+    public long Since { get; } = since;
+
+    public SessionNetworks Networks { get; } = new();
+
+    /// <summary>Null until the agent has sent it.</summary>
+    public AgentHello? Hello
+    {
+        get => _hello;
+        set => _hello = value;
+    }
+
+    /// <inheritdoc cref="SessionTable.Begin"/>
+    public bool HasBegun
+    {
+        get => _hasBegun;
+        set => _hasBegun = value;
+    }
+
+    /// <summary>Completes with the reason when the session is to end, or has ended.</summary>
+    public Task<string> Closed => _closed.Task;
+
+    /// <summary>The session's own loops read it, and write to it when they can wait for room.</summary>
+    public Channel<ManagerMessage> Outbound { get; } = Channel.CreateBounded<ManagerMessage>(QueueLimit);
+
+    /// <summary>Queues a message; a full queue closes the session.</summary>
+    /// <returns>false when the session is over</returns>
+    public bool TrySend(ManagerMessage message)
+    {
+        if (_closed.Task.IsCompleted)
+            return false;
+        if (Outbound.Writer.TryWrite(message))
+            return true;
+        Close($"the agent is not reading: {QueueLimit} messages are queued for it");
+        return false;
+    }
+
+    /// <summary>The session looks at the state soon; any number of calls until then are one.</summary>
+    public void Nudge() => _nudges.Writer.TryWrite(true);
+
+    public async Task NudgedAsync(CancellationToken ct) => await _nudges.Reader.ReadAsync(ct);
+
+    public void Close(string why) => _closed.TrySetResult(why);
+}

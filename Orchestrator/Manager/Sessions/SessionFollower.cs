@@ -1,0 +1,203 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Manager.Sessions.Secrets;
+using Orchestrator.Manager.Sessions.Volumes;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Follows the state for one session: keeps the node's row and the agent's assignments up to date.</summary>
+internal sealed class SessionFollower(NodeSession session, SessionsContext context, string address)
+{
+    private const int MaxDescriptionBytes = 256 * 1024;
+    private const int MaxTlsBytes = 2048;
+
+    private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly TaskCompletionSource _hello = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SessionTokens _tokens = new(session.Node, context.Outside.ApiHosts);
+    private readonly SessionPlugins _plugins = new();
+    private readonly SessionVolumes _volumes = new(session.Node);
+    private NodeDescription _description = new();
+    private SessionFiles _files = new([]);
+    private AssignmentView _view = AssignmentView.Nothing;
+    private ulong _setNumber;
+
+    /// <summary>What was compared last; the row as it was before.</summary>
+    private (Node? Row, NodeDescription? Description, int Level) _written;
+
+    /// <summary>As last sent.</summary>
+    public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
+
+    public bool IsDescribed => _hello.Task.IsCompleted;
+
+    private bool KnowsDrivers => Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.SecretDrivers);
+
+    /// <summary>The agent's first word.</summary>
+    /// <exception cref="InvalidDataException">its description is too large</exception>
+    public void Greet(AgentHello hello)
+    {
+        if (!IsDescribed)
+            _files = new SessionFiles(hello.Files);
+        if (hello.Tls is { } tls && RecordSerializer.Serialize(tls).Length > MaxTlsBytes)
+            throw new InvalidDataException($"the node's certificate fingerprints have more than {MaxTlsBytes} bytes");
+        session.Hello = hello;
+        Describe(hello.Description);
+    }
+
+    /// <summary>Takes what the agent says of its node.</summary>
+    /// <exception cref="InvalidDataException">it is too large for a row of the store</exception>
+    public void Describe(NodeDescription news)
+    {
+        if (RecordSerializer.Serialize(news).Length > MaxDescriptionBytes)
+            throw new InvalidDataException($"the node's description has more than {MaxDescriptionBytes} bytes");
+        Volatile.Write(ref _description, news);
+        _hello.TrySetResult();
+        session.Nudge();
+    }
+
+    /// <summary>Returns when the node was removed and its last message is queued.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        if (await context.IsRemovedAsync(session.Node, ct))
+        {
+            await SayRemovedAsync(ct);
+            return;
+        }
+        await WaitForHelloAsync(ct);
+        await using var secrets = new SessionSecrets(session.Node, context.Secrets, session.Nudge);
+        while (!await context.IsRemovedAsync(session.Node, ct))
+        {
+            await WriteNodeAsync(ct);
+            await SendSettingsAsync(ct);
+            // Of one table, so that a node knows the networks of the tasks that it gets.
+            var table = context.Table;
+
+            // One that still calls the node lost has no ways to its tasks. The next one is there in a moment.
+            if (table.State.Node(session.Node) is not { IsDown: true })
+            {
+                await SendNetworksAsync(table, ct);
+                await SendFilesAsync(table.State, ct);
+                await SendTokensAsync(table.State, ct);
+                await SendAssignmentsAsync(table.State, ct);
+                await SendProvidedAsync(secrets, table.State, ct);
+                if (_volumes.Next(table.State, Volatile.Read(ref _description)) is { } volumes)
+                    await session.Outbound.Writer.WriteAsync(volumes, ct);
+                if (_plugins.Next(table.State, Volatile.Read(ref _description).Abilities) is { } plugins)
+                    await session.Outbound.Writer.WriteAsync(plugins, ct);
+            }
+            await using var renewal = _tokens.WakeAtRenewal(context.Outside.Time, session.Nudge);
+            await session.NudgedAsync(ct);
+        }
+        await SayRemovedAsync(ct);
+    }
+
+    private async Task WaitForHelloAsync(CancellationToken ct)
+    {
+        try
+        {
+            await _hello.Task.WaitAsync(HelloTimeout, context.Outside.Time, ct);
+        }
+        catch (TimeoutException)
+        {
+            throw new TimeoutException(
+                $"the agent did not send its hello message within {HelloTimeout.TotalSeconds:0} s");
+        }
+    }
+
+    // Whoever has a session and is heard of is ready, whatever was decided about it while it was silent.
+    private async Task WriteNodeAsync(CancellationToken ct)
+    {
+        var (state, description) = (context.State, Volatile.Read(ref _description));
+        var row = state.Node(session.Node);
+        var needsNumber = row is { Number: 0 } && description.Networking is not null && state.Level >= Formats.Networks;
+        // A session is told of much that does not touch its node's row.
+        if (!needsNumber && ReferenceEquals(row, _written.Row) && ReferenceEquals(description, _written.Description)
+            && state.Level == _written.Level)
+            return;
+        if (row is { Status.State: NodeState.Unknown } && context.IsSilent(session.Node))
+            return;
+        await (needsNumber
+            ? context.Nodes.ChangeInTurnAsync(session.Node, Connected, ct)
+            : context.Nodes.ChangeAsync(session.Node, Connected, ct));
+        _written = (row, description, state.Level);
+
+        Node? Connected(Node node)
+        {
+            var next = NodeChanges.Connected(node, description, AddressOf(node), context.Outside.Now, context.State);
+            var tls = state.Level >= Formats.Teams ? session.Hello?.Tls : null;
+            var isSame = tls is null || node.Tls is null ? tls == node.Tls : Canonical.Same(tls, node.Tls);
+            return isSame ? next : (next ?? node) with { Tls = tls };
+        }
+    }
+
+    /// <summary>A manager's own agent comes over the loopback; others reach it where they reach the manager.</summary>
+    private string AddressOf(Node node) =>
+        System.Net.IPAddress.TryParse(address, out var ip) && System.Net.IPAddress.IsLoopback(ip)
+            && System.Net.IPEndPoint.TryParse(node.ManagerAddress, out var manager)
+                ? manager.Address.ToString()
+                : address;
+
+    private async Task SendSettingsAsync(CancellationToken ct)
+    {
+        var settings = context.SettingsOf(session.Node);
+        if (Canonical.Same(settings, Settings))
+            return;
+        Settings = settings;
+        await session.Outbound.Writer.WriteAsync(settings, ct);
+    }
+
+    /// <summary>Only to agents that say that they know networks: others could not read it.</summary>
+    private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
+    {
+        if (Volatile.Read(ref _description).Networking is null
+            || table.State.Node(session.Node) is not { Number: not 0 } self)
+            return;
+        var hasGateway = Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Gateway);
+        if (session.Networks.Next(table, self, hasGateway) is { } set)
+            await session.Outbound.Writer.WriteAsync(set, ct);
+        else
+            context.Held.Acknowledge(session.Node, session.Networks.InForce);
+    }
+
+    /// <summary>Others could not read it, and get no task that needs any.</summary>
+    private async Task SendFilesAsync(StateSnapshot state, CancellationToken ct)
+    {
+        if (!Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.TaskFiles))
+            return;
+        foreach (var set in _files.Next(state, session.Node, KnowsDrivers))
+            await session.Outbound.Writer.WriteAsync(set, ct);
+    }
+
+    private async Task SendProvidedAsync(SessionSecrets secrets, StateSnapshot state, CancellationToken ct)
+    {
+        foreach (var set in KnowsDrivers ? secrets.Next(state) : [])
+            await session.Outbound.Writer.WriteAsync(set, ct);
+    }
+
+    private async Task SendTokensAsync(StateSnapshot state, CancellationToken ct)
+    {
+        if (Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Teams)
+            && _tokens.Next(state, context.Outside.Now) is { } set)
+            await session.Outbound.Writer.WriteAsync(set, ct);
+    }
+
+    private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
+    {
+        var abilities = Volatile.Read(ref _description).Abilities;
+        var delta = AssignmentDiff.Between(
+            _view, state, session.Node, context.Held.Has, isOlderAgent: !abilities.HasFlag(AgentAbilities.Teams),
+            lacksPods: !abilities.HasFlag(AgentAbilities.Pods), lacksDrivers: !KnowsDrivers);
+        _view = delta.Next;
+        if (delta.ToSet(_setNumber) is not { } set)
+            return;
+        await session.Outbound.Writer.WriteAsync(set, ct);
+        _setNumber = set.ResultsIn;
+    }
+
+    private async Task SayRemovedAsync(CancellationToken ct)
+    {
+        await session.Outbound.Writer.WriteAsync(new NodeRemoved(), ct);
+        session.Outbound.Writer.Complete();
+    }
+}

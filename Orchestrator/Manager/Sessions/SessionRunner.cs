@@ -1,0 +1,153 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Serves one session: reads what the agent says, and sends what others have queued for it.</summary>
+internal sealed partial class SessionRunner(NodeSession session, SessionsContext context, ILogger logger)
+{
+    /// <summary>For one frame. An agent that takes longer is closed, and gets a complete set when it is back.</summary>
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>Shorter than any silence that is held against a node.</summary>
+    private static readonly TimeSpan SignPause = TimeSpan.FromMilliseconds(100);
+
+    private const string AllSaid = "all messages were sent";
+
+    /// <param name="address">IP address the agent connects from</param>
+    /// <returns>when the session is over: true when all was said, false when it was given up</returns>
+    public async Task<bool> RunAsync(DuplexStreams streams, string address, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var follower = new SessionFollower(session, context, address);
+        session.TrySend(follower.Settings);
+        context.Sessions.Begin(session);
+        var receiving = EndOfAsync(ReceiveAsync(streams.Input, follower, life.Token), "closed by the agent");
+        var sending = EndOfAsync(SendAsync(streams.Output, life.Token), AllSaid);
+        var following = EndOfAsync(follower.RunAsync(life.Token), "no more messages to send");
+
+        // Following only queues its last word: sending ends after that.
+        var why = await await Task.WhenAny(session.Closed, receiving, sending);
+        context.Sessions.Remove(session, why);
+        await life.CancelAsync();
+        await Task.WhenAll(receiving, sending, following);
+        LogEnded(logger, session.Node, why);
+        return why == AllSaid;
+    }
+
+    private async Task ReceiveAsync(Stream input, SessionFollower follower, CancellationToken ct)
+    {
+        while (await FrameStream.ReadFrameAsync<AgentMessage>(input, FrameLimits.FromAgent, ct) is { } message)
+        {
+            context.Sessions.Touch(session.Node);
+            // Its row may call it a suspect.
+            if (context.State.Node(session.Node) is { Status.State: NodeState.Unknown })
+                session.Nudge();
+            switch (message)
+            {
+                case AgentHello hello:
+                    follower.Greet(hello);
+                    break;
+                case var _ when !follower.IsDescribed:
+                    throw new InvalidDataException("the first message of the session is not a hello message");
+                case AgentDescription news:
+                    follower.Describe(news.Description);
+                    break;
+                case AgentHeartbeat when session.Networks.IsBehind(context.Table):
+                    // Nothing since then concerned it; but what it was told is kept as long as it is compared with.
+                    session.Nudge();
+                    break;
+                case NetworkReceipt receipt:
+                    session.Networks.Acknowledge(receipt.Number);
+                    context.Held.Acknowledge(session.Node, session.Networks.InForce);
+                    break;
+                case UsageReport usage:
+                    context.Usage.Add(session.Node, usage);
+                    break;
+                case ActivationRequest request:
+                    foreach (var service in request.Services)
+                        if (service.Value is not null && context.State.Service(service) is not null)
+                            context.Outside.Activate(service);
+                    break;
+                case AgentStatusReport report:
+                    await AddAsync(report, ct);
+                    break;
+            }
+        }
+        HangUp();
+    }
+
+    /// <summary>It may have to wait for the log; the agent is alive all the same.</summary>
+    private async Task AddAsync(AgentStatusReport report, CancellationToken ct)
+    {
+        var adding = context.Intake.AddAsync(session, report, ct).AsTask();
+        while (!adding.IsCompleted)
+        {
+            await Task.WhenAny(adding, Task.Delay(SignPause, context.Outside.Time, ct));
+            context.Sessions.Touch(session.Node);
+        }
+        await adding;
+    }
+
+    /// <summary>Unless this side has ended the session.</summary>
+    private void HangUp()
+    {
+        if (!session.Closed.IsCompleted)
+            context.Sessions.HangUp(session);
+    }
+
+    private async Task SendAsync(Stream output, CancellationToken ct)
+    {
+        await foreach (var message in session.Outbound.Reader.ReadAllAsync(ct))
+        {
+            using var timeout = new CancellationTokenSource(WriteTimeout, context.Outside.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+            try
+            {
+                await FrameStream.WriteFrameAsync(output, message, either.Token);
+            }
+            catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+            {
+                throw new TimeoutException(
+                    $"the agent is not reading: sending a message timed out after {WriteTimeout.TotalSeconds:0} s");
+            }
+        }
+    }
+
+    /// <summary>The top of each of the session's loops: whatever goes wrong ends one session only.</summary>
+    private async Task<string> EndOfAsync(Task loop, string regularly)
+    {
+        try
+        {
+            await loop;
+            return regularly;
+        }
+        catch (OperationCanceledException)
+        {
+            HangUp();
+            return "the connection was closed";
+        }
+        catch (IOException e)
+        {
+            HangUp();
+            return Failed($"the connection was lost: {e.Message}");
+        }
+        catch (Exception e)
+        {
+            LogBroken(logger, e, session.Node, e.Message);
+            return Failed(e.Message);
+        }
+    }
+
+    private string Failed(string why)
+    {
+        session.Close(why);
+        return why;
+    }
+
+    [LoggerMessage(LogLevel.Information, "The session of node {Node} has ended: {Why}")]
+    private static partial void LogEnded(ILogger logger, NodeId node, string why);
+
+    [LoggerMessage(LogLevel.Warning, "The session of node {Node} was closed: {Why}")]
+    private static partial void LogBroken(ILogger logger, Exception e, NodeId node, string why);
+}

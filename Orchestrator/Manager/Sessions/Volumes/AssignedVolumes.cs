@@ -1,0 +1,48 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Sessions.Volumes;
+
+/// <summary>The volume information that an agent receives. Pure.</summary>
+internal static class AssignedVolumes
+{
+    /// <summary>
+    /// Points the mounts at the node's active copies. The managers rewrite the mounts, so that older agents use the
+    /// right copy too.
+    /// </summary>
+    public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
+    {
+        foreach (var (name, mount) in VolumeMounts.Of(state, task))
+        {
+            if (state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(row => row.Value)
+                .FirstOrDefault(copy => copy.IsActive) is not { } volume)
+                continue;
+            var options = mount.Volume ?? new VolumeOptions();
+            var active = mount with
+            {
+                Source = EngineNames.Plain(volume.EngineName), // the agent adds the prefix
+                Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
+            };
+            var isRequired = volume.IsCreated && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
+                && !assignment.RequiredVolumes.Contains(VolumeReference.To(volume));
+            assignment = assignment with
+            {
+                Template = assignment.Template.MapContainers(container => container with
+                {
+                    Mounts = [.. container.Mounts.Select(one => one == mount ? active : one)],
+                }),
+                RequiredVolumes = isRequired
+                    ? assignment.RequiredVolumes.Add(VolumeReference.To(volume))
+                    : assignment.RequiredVolumes,
+            };
+        }
+        return assignment;
+    }
+
+    public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>
+    [
+        .. state.VolumesOn(node).Where(volume => volume.Removal.Length > 0)
+            .Select(volume => new VolumeRemoval { Id = volume.Removal, Volume = VolumeReference.To(volume) }),
+    ];
+}

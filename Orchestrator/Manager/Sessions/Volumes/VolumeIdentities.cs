@@ -1,0 +1,55 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+
+namespace Orchestrator.Manager.Sessions.Volumes;
+
+/// <summary>
+/// Issues and verifies the identities of copies. Without a signature, a compromised worker or a host from another
+/// cluster could claim the newest copy of any volume. Pure.
+/// </summary>
+internal static class VolumeIdentities
+{
+    /// <summary>The identities that the node has yet to store.</summary>
+    /// <param name="reported">as the agent sent it</param>
+    public static ImmutableArray<VolumeIdentityUpdate> UpdatesFor(
+        StateSnapshot state, NodeId node, NodeDescription reported)
+    {
+        if (state.Level < Formats.DataSafety || !reported.Abilities.HasFlag(AgentAbilities.DataSafety))
+            return [];
+        var stored = (reported.Volumes?.Volumes ?? []).ToLookup(found => found.Name, found => found.Identity);
+        return
+        [
+            .. from copy in state.VolumesOn(node)
+               where copy.Removal.Length == 0
+               let identity = Signed(state, VolumeIdentity.Of(copy))
+               where identity.Replaces(stored[copy.EngineName].FirstOrDefault())
+               select new VolumeIdentityUpdate { Volume = VolumeReference.To(copy), Identity = identity },
+        ];
+    }
+
+    /// <summary>Keeps the authentic identities that are ahead of the state. The others would only fill the log.
+    /// </summary>
+    public static VolumeInventory ToStore(StateSnapshot state, NodeId node, VolumeInventory reported)
+    {
+        return reported with
+        {
+            Volumes = [.. reported.Volumes.Select(found => IsAhead(found) ? found : found with { Identity = null })],
+            FormerNodeIds = state.Level < Formats.DataSafety ? [] : reported.FormerNodeIds,
+        };
+
+        bool IsAhead(EngineVolume found) => found.Identity is { } identity && state.Level >= Formats.DataSafety
+            && (state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{found.Name}") is not { } row
+                || row.Generation < identity.Generation)
+            && CryptographicOperations.FixedTimeEquals(
+                Encoding.UTF8.GetBytes(Signed(state, identity).Signature), Encoding.UTF8.GetBytes(identity.Signature));
+    }
+
+    private static VolumeIdentity Signed(StateSnapshot state, VolumeIdentity identity) => identity with
+    {
+        Signature = TagSignature.Sign(state.Cluster, string.Join(
+            '\n', "volume identity", identity.Id, identity.Name, identity.Origin, identity.Generation,
+            identity.IsStale, identity.IsIncomplete, identity.IsPerNode, string.Join(' ', identity.Slots))),
+    };
+}

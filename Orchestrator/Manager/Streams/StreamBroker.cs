@@ -1,0 +1,101 @@
+using System.Collections.Concurrent;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Streams;
+
+/// <summary>
+/// Opens streams from this manager to agents. The leader only delivers the invitation, and the agent then connects
+/// directly to this manager, so an open stream does not depend on the leader.
+/// </summary>
+/// <param name="invite">delivers the invitation for a stream id to a node</param>
+internal sealed class StreamBroker(
+    Func<NodeId, string, CancellationToken, Task<InviteOutcome>> invite, TimeProvider time, IdSource ids)
+{
+    /// <summary>Covers an election and the agent's reconnection.</summary>
+    public static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>An invitation is lost when its leader fails before the agent has read it.</summary>
+    private static readonly TimeSpan ResendInterval = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly ConcurrentDictionary<string, PendingStream> _pending = new(StringComparer.Ordinal);
+
+    /// <returns>a stream whose request the agent has accepted; the caller disposes it</returns>
+    /// <exception cref="NodeStreamException">the node is unavailable or too old, or refuses the request</exception>
+    public async Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(OpenTimeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        var (id, pending) = (ids.Next(), new PendingStream(node));
+        _pending[id] = pending;
+        var isOpen = false;
+        try
+        {
+            var stream = await InviteAsync(id, pending, limit.Token);
+            await HandshakeAsync(stream, request, limit.Token);
+            isOpen = true;
+            return stream;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new NodeStreamException(pending.Outcome);
+        }
+        finally
+        {
+            _pending.TryRemove(id, out _);
+            if (!isOpen && !pending.Connected.TrySetCanceled(CancellationToken.None))
+                await (await pending.Connected.Task).DisposeAsync();
+        }
+    }
+
+    /// <summary>Whether this node's connection is awaited under this id.</summary>
+    public bool Expects(string id, NodeId node) => _pending.GetValueOrDefault(id)?.Node == node;
+
+    /// <returns>false when the stream is no longer awaited; otherwise its opener disposes it</returns>
+    public bool TryAccept(string id, NodeId node, NodeStream stream) =>
+        _pending.TryGetValue(id, out var pending) && pending.Node == node && pending.Connected.TrySetResult(stream);
+
+    private async Task<NodeStream> InviteAsync(string id, PendingStream pending, CancellationToken ct)
+    {
+        Task connected = pending.Connected.Task;
+        while (!connected.IsCompleted)
+        {
+            ct.ThrowIfCancellationRequested();
+            pending.Outcome = await invite(pending.Node, id, ct);
+            if (pending.Outcome is InviteOutcome.NodeDown or InviteOutcome.Unsupported)
+                throw new NodeStreamException(pending.Outcome);
+            await connected.WaitAsync(pending.Outcome == InviteOutcome.Sent ? ResendInterval : RetryInterval, time, ct)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        pending.Outcome = InviteOutcome.Sent;
+        return await pending.Connected.Task;
+    }
+
+    private static async Task HandshakeAsync(NodeStream stream, StreamRequest request, CancellationToken ct)
+    {
+        StreamResponse? response;
+        try
+        {
+            await FrameStream.WriteFrameAsync(stream, request, ct);
+            response = await FrameStream.ReadFrameAsync<StreamResponse>(stream, FrameLimits.StreamHandshake, ct);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            throw new NodeStreamException($"the connection to its node failed: {e.Message}");
+        }
+        if (response is not { Error.Length: 0 })
+            throw new NodeStreamException($"its node refused the request: {response?.Error}");
+    }
+
+    private sealed class PendingStream(NodeId node)
+    {
+        public NodeId Node => node;
+
+        public TaskCompletionSource<NodeStream> Connected { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>Of the latest invitation.</summary>
+        public InviteOutcome Outcome { get; set; }
+    }
+}

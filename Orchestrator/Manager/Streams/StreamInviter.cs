@@ -1,0 +1,54 @@
+using System.Net;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Sessions;
+
+namespace Orchestrator.Manager.Streams;
+
+/// <summary>Delivers this manager's stream invitations through its own dispatcher, or through the leader's.</summary>
+/// <param name="leading">null unless this manager is the leader</param>
+/// <param name="leaderAddress"><c>ip:port</c> of another manager that is the leader; empty when none is known</param>
+/// <param name="addressFor"><c>ip:port</c> at which a node reaches this manager</param>
+internal sealed class StreamInviter(
+    LiveIdentity identity, TimeProvider time, Func<Dispatcher?> leading, Func<string> leaderAddress,
+    Func<NodeId, string> addressFor) : IDisposable
+{
+    /// <summary>Short enough to try a silently failed leader's successor before the stream times out.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly HttpClient _client = new(ClusterConnector.ForNode(identity, time).CreateHandler())
+    {
+        DefaultRequestVersion = HttpVersion.Version20,
+        DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        Timeout = CallTimeout,
+    };
+
+    public async Task<InviteOutcome> InviteAsync(NodeId node, string streamId, CancellationToken ct)
+    {
+        var invitation = new StreamInvitation { StreamId = streamId };
+        if (leading() is { } dispatcher)
+            return dispatcher.Invite(node, invitation);
+        if (leaderAddress() is not { Length: > 0 } leader)
+            return InviteOutcome.NoLeader;
+        var request = new InviteRequest { NodeId = node, Invitation = invitation with { Manager = addressFor(node) } };
+        try
+        {
+            using var body = new ByteArrayContent(RecordSerializer.Serialize(request));
+            using var response = await _client.PostAsync(new Uri($"https://{leader}{ClusterPaths.Invite}"), body, ct);
+            if (!response.IsSuccessStatusCode)
+                return response.StatusCode == HttpStatusCode.NotFound
+                    ? InviteOutcome.Unsupported
+                    : InviteOutcome.NoLeader;
+            var content = await response.Content.ReadAsByteArrayAsync(ct);
+            return RecordSerializer.Deserialize<InviteResponse>(content).Outcome;
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or ObjectDisposedException
+            || (e is OperationCanceledException && !ct.IsCancellationRequested))
+        {
+            return InviteOutcome.NoLeader;
+        }
+    }
+
+    public void Dispose() => _client.Dispose();
+}

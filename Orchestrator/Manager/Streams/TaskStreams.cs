@@ -1,0 +1,99 @@
+using System.Collections.Concurrent;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Sessions.Logs;
+
+namespace Orchestrator.Manager.Streams;
+
+/// <summary>Reads the logs and statistics of tasks, over one stream to each of their nodes.</summary>
+/// <param name="fallback">reads logs through the leader, when the node or the leader predates streams</param>
+internal sealed class TaskStreams(
+    StreamBroker streams, TimeProvider time,
+    Func<ILookup<NodeId, TaskId>, LogOptions, CancellationToken, IAsyncEnumerable<LogLine>> fallback)
+{
+    /// <summary>Includes opening the streams. A hung runtime costs only its own node's statistics.</summary>
+    private static readonly TimeSpan StatsTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>The oldest agents ignore <see cref="LogOptions.Use"/>, and must send no lines then.</summary>
+    private static readonly LogOptions StatsAsLog = new() { Use = true, Tail = 0 };
+
+    /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap.</summary>
+    public IAsyncEnumerable<LogLine> ReadLogsAsync(
+        ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
+        LogMerge.ReadAsync(tasks, options.Follow, (log, life) => ReadLogAsync(log, options, life), time, ct);
+
+    /// <returns>without the tasks that could not be measured in time</returns>
+    public async Task<IReadOnlyDictionary<TaskId, TaskStats>> ReadStatsAsync(
+        ILookup<NodeId, TaskId> tasks, CancellationToken ct)
+    {
+        var found = new ConcurrentDictionary<TaskId, TaskStats>();
+        using var timeout = new CancellationTokenSource(StatsTimeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        await Task.WhenAll(tasks.Select(async node =>
+        {
+            HashSet<TaskId> requested = [.. node];
+            try
+            {
+                await ReadStatsAsync(node.Key, [.. node], Add, limit.Token);
+            }
+            catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
+                || (e is OperationCanceledException && !ct.IsCancellationRequested))
+            {
+                // The caller shows this node's remaining tasks without statistics.
+            }
+
+            void Add(TaskStats stats)
+            {
+                if (requested.Contains(stats.TaskId))
+                    found[stats.TaskId] = stats;
+            }
+        }));
+        return found;
+    }
+
+    private async Task<string> ReadLogAsync(NodeLog log, LogOptions options, CancellationToken ct)
+    {
+        try
+        {
+            var request = new LogStreamRequest { Tasks = log.Tasks, Options = options };
+            await using var stream = await streams.OpenAsync(log.Node, request, ct);
+            await stream.CompleteWritesAsync(ct);
+            return await log.ReceiveAsync(stream, ct) ? "" : NodeLog.Truncated;
+        }
+        catch (NodeStreamException e) when (e.IsUnsupported)
+        {
+            await foreach (var line in fallback(log.Tasks.ToLookup(_ => log.Node), options, ct))
+                await log.Lines.Writer.WriteAsync(line, ct);
+            return "";
+        }
+        catch (NodeStreamException e)
+        {
+            return e.Message;
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            return NodeLog.Truncated;
+        }
+    }
+
+    private async Task ReadStatsAsync(
+        NodeId node, ImmutableArray<TaskId> tasks, Action<TaskStats> add, CancellationToken ct)
+    {
+        try
+        {
+            await using var stream = await streams.OpenAsync(node, new StatsStreamRequest { Tasks = tasks }, ct);
+            await stream.CompleteWritesAsync(ct);
+            while (await FrameStream.ReadFrameAsync<TaskStats>(stream, FrameLimits.Stats, ct) is { } stats)
+                add(stats);
+        }
+        catch (NodeStreamException e) when (e.IsUnsupported)
+        {
+            await foreach (var line in fallback(tasks.ToLookup(_ => node), StatsAsLog, ct))
+            {
+                if (line.Stream == LogStream.System)
+                    continue;
+                var stats = RecordSerializer.Deserialize<ContainerStats>(line.Text);
+                add(new TaskStats { TaskId = line.TaskId, ReadAt = line.Timestamp, Stats = stats });
+            }
+        }
+    }
+}

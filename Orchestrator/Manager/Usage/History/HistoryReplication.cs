@@ -1,0 +1,111 @@
+using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Usage.History;
+
+namespace Orchestrator.Manager.Usage.History;
+
+/// <param name="Addresses">all other managers for the leader, else the leader; an empty address is unknown</param>
+internal sealed record HistorySources(bool IsLeader, ImmutableArray<string> Addresses);
+
+/// <summary>
+/// Completes this manager's copy. A follower fetches from the leader. The leader fetches from all other managers, and
+/// only then downsamples, so that a gap in its own copy does not reach the coarser tiers.
+/// </summary>
+internal sealed partial class HistoryReplication(
+    HistoryStore history, Func<HistorySources> sources,
+    Func<string, HistoryRequest, CancellationToken, Task<byte[]>> fetch, TimeProvider time, ILogger logger)
+{
+    /// <summary>Limits a round to 40 MiB from each manager, and a backfill to about 4 MiB/s.</summary>
+    private const int MaxBatches = 20;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LeaderInterval = TimeSpan.FromMinutes(5);
+
+    private readonly SteadyClock _clock = new(time);
+    private readonly Dictionary<string, DateTimeOffset> _due = new(StringComparer.Ordinal);
+    private readonly List<List<HistoryRow>> _parts = [];
+    private readonly List<HistoryRow> _merged = [];
+    private HistorySources _sources = new(false, []);
+
+    private long Now => time.GetUtcNow().ToUnixTimeSeconds();
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await RoundAsync(ct);
+            await Task.Delay(Interval, time, ct);
+        }
+    }
+
+    internal async Task RoundAsync(CancellationToken ct)
+    {
+        var current = sources();
+        if (current.IsLeader != _sources.IsLeader || !current.Addresses.SequenceEqual(_sources.Addresses))
+            _due.Clear();
+        _sources = current;
+        var hasMore = false;
+        foreach (var manager in current.Addresses)
+            if (manager.Length > 0 && _due.GetValueOrDefault(manager) <= _clock.Now)
+                hasMore |= await CopyAsync(manager, ct);
+        if (current.IsLeader && !hasMore)
+            foreach (var tier in HistoryTier.All)
+                if (tier.Finer is { } finer)
+                    Downsample(finer, tier);
+    }
+
+    /// <returns>whether the manager has more</returns>
+    private async Task<bool> CopyAsync(string manager, CancellationToken ct)
+    {
+        try
+        {
+            for (var batch = 0; batch < MaxBatches; batch++)
+            {
+                var request = HistoryExchange.RequestOf(history, Now);
+                var hasMore = HistoryExchange.Store(history, request, await fetch(manager, request, ct));
+                if (hasMore && history.IsWritable)
+                    continue;
+                _due[manager] = _clock.Now
+                    + (_sources.IsLeader ? LeaderInterval : history.IsWritable ? TimeSpan.Zero : RetryInterval);
+                return false;
+            }
+            return true;
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            LogNotCopied(logger, manager, e.Message);
+            _due[manager] = _clock.Now + RetryInterval;
+            return false;
+        }
+    }
+
+    private void Downsample(HistoryTier finer, HistoryTier tier)
+    {
+        // The recorder stores a frame up to one step late. The newest frame shows how far it is.
+        var now = Now;
+        var newest = history.FrameStarts(HistoryTier.Finest).Where(start => start <= now).DefaultIfEmpty().Max();
+        var completeUntil = Math.Max(newest + HistoryTier.Finest.Step, now - tier.Step);
+        var missing = history.FrameStarts(finer).Select(start => HistoryTier.Floor(start, tier.Step))
+            .Where(start => start + tier.Step <= completeUntil && start >= now - tier.Retention)
+            .Where(start => !history.Has(tier, start)).Distinct().Order().ToArray();
+        foreach (var start in missing)
+        {
+            var count = 0;
+            for (var part = start; part < start + tier.Step; part += finer.Step)
+            {
+                if (count == _parts.Count)
+                    _parts.Add([]);
+                history.ReadFrame(finer, part, _parts[count]);
+                count += _parts[count].Count > 0 ? 1 : 0;
+            }
+            Downsampling.Merge(CollectionsMarshal.AsSpan(_parts)[..count], _merged);
+            history.Append(tier, start, CollectionsMarshal.AsSpan(_merged));
+            if (!history.IsWritable)
+                return;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Debug, "the usage history was not copied from the manager at {Manager}: {Why}")]
+    private static partial void LogNotCopied(ILogger logger, string manager, string why);
+}

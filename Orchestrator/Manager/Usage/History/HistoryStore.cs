@@ -1,0 +1,233 @@
+using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Usage;
+using Orchestrator.Control.Usage.History;
+
+namespace Orchestrator.Manager.Usage.History;
+
+/// <summary>
+/// This manager's copy of the usage history. Thread-safe; readers do not wait for writers. A disk error is logged and
+/// leaves a gap, and is never thrown.
+/// </summary>
+internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
+{
+    /// <summary>Frames of the finest tier up to this size are written once a minute, to spare flash storage.</summary>
+    private const int MaxBufferedRows = 256;
+
+    private const int MaxBufferedFrames = 6;
+
+    /// <summary>Twice the default of <c>--min-free-disk</c>, so that the history never makes a disk count as full.
+    /// </summary>
+    private static readonly FreeSpaceThreshold Reserve = new(10, 2L << 30);
+
+    private readonly string _directory;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly Lazy<Dictionary<int, TierFiles>> _tiers;
+    private readonly Lock _writing = new();
+    private volatile ImmutableDictionary<long, HistoryRow[]> _buffered = ImmutableDictionary<long, HistoryRow[]>.Empty;
+    private volatile bool _isFailing;
+    private volatile bool _isDisposed;
+
+    public HistoryStore(string directory, TimeProvider time, ILogger logger)
+    {
+        (_directory, _time, _logger) = (directory, time, logger);
+        _tiers = new(Load);
+    }
+
+    public Func<string, DiskSpace?> MeasureDisk { private get; init; } = DiskSpace.Of;
+
+    /// <summary>False while the last write has failed, or was skipped for lack of space.</summary>
+    public bool IsWritable => !_isFailing;
+
+    private long Now => _time.GetUtcNow().ToUnixTimeSeconds();
+
+    public bool Has(HistoryTier tier, long start) =>
+        Buffered(tier, start) is not null || _tiers.Value[tier.Step].With(start) is not null;
+
+    /// <summary>In no order. A frame that is being written may appear twice.</summary>
+    public IEnumerable<long> FrameStarts(HistoryTier tier) =>
+        (tier == HistoryTier.Finest ? _buffered.Keys : []).Concat(_tiers.Value[tier.Step].FrameStarts);
+
+    /// <summary>Stores a frame, unless one with that start exists.</summary>
+    /// <param name="rows">in the order of their keys; they receive their checksums</param>
+    public void Append(HistoryTier tier, long start, Span<HistoryRow> rows)
+    {
+        foreach (ref var row in rows)
+            row = row.Sealed(start);
+        lock (_writing)
+        {
+            if (_isDisposed || rows.IsEmpty || start < 0 || Has(tier, start))
+                return;
+            if (tier == HistoryTier.Finest && rows.Length <= MaxBufferedRows && _buffered.Count < MaxBufferedFrames)
+            {
+                _buffered = _buffered.Add(start, rows.ToArray());
+                return;
+            }
+            WriteBuffered();
+            Write(tier, start, rows);
+        }
+    }
+
+    /// <summary>Replaces the content of the list with the intact rows of a frame.</summary>
+    public void ReadFrame(HistoryTier tier, long start, List<HistoryRow> rows)
+    {
+        rows.Clear();
+        try
+        {
+            if (Buffered(tier, start) is { } buffered)
+                rows.AddRange(buffered);
+            else
+                _tiers.Value[tier.Step].With(start)?.Read(start, rows);
+            rows.RemoveAll(row => !row.IsIntact(start));
+        }
+        catch (Exception e) when (IsDiskError(e))
+        {
+            LogUnreadable(_logger, e.Message);
+            rows.Clear();
+        }
+    }
+
+    public UsageSeries Read(
+        ServiceId service, UsageMetric metric, DateTimeOffset from, DateTimeOffset until, TimeSpan step)
+    {
+        var seconds = (int)step.TotalSeconds;
+        var end = HistoryTier.Floor(Math.Min(until.ToUnixTimeSeconds(), Now), seconds);
+        var timeline = ReadTimeline(HistoryRow.KeyOf(service), from.ToUnixTimeSeconds(), end, seconds);
+        return new(DateTimeOffset.FromUnixTimeSeconds(timeline.Start), step, [.. timeline.ValuesOf(metric)]);
+    }
+
+    public UsageTimeline ReadTimeline(ulong key, long from, long until, int step)
+    {
+        var tier = HistoryTier.All.Last(tier => step % tier.Step == 0);
+        var first = HistoryTier.Floor(from, step);
+        var (rows, parts) = (ImmutableArray.CreateBuilder<HistoryRow?>(), new List<HistoryRow>());
+        var (position, now) = (0, Now);
+        for (var start = first; start < until; start += step)
+        {
+            parts.Clear();
+            Collect(tier, start, start + step);
+            rows.Add(parts.Count == 0 ? null : HistoryRow.Merge(CollectionsMarshal.AsSpan(parts)));
+        }
+        return new(first, step, rows.DrainToImmutable());
+
+        // The newest steps are not downsampled yet, so a finer tier stands in for a missing frame.
+        void Collect(HistoryTier source, long begin, long end)
+        {
+            for (var start = begin; start < end; start += source.Step)
+                if (Has(source, start))
+                {
+                    if (Find(source, start, key, ref position) is { } row)
+                        parts.Add(row);
+                }
+                else if (source.Finer is { } finer && now - start < finer.Retention + source.Step)
+                    Collect(finer, start, start + source.Step);
+        }
+    }
+
+    public void Dispose()
+    {
+        _isDisposed = true;
+        // A writer on a hung disk must not delay the shutdown.
+        if (_writing.TryEnter())
+            try
+            {
+                WriteBuffered();
+            }
+            finally
+            {
+                _writing.Exit();
+            }
+        if (_tiers.IsValueCreated)
+            foreach (var files in _tiers.Value.Values)
+                files.Dispose();
+    }
+
+    /// <remarks>A segment may be deleted while it is read. .NET reports a file size limit as an argument error.
+    /// </remarks>
+    private static bool IsDiskError(Exception e) =>
+        e is IOException or UnauthorizedAccessException or ObjectDisposedException or ArgumentOutOfRangeException;
+
+    private HistoryRow[]? Buffered(HistoryTier tier, long start) =>
+        tier == HistoryTier.Finest ? _buffered.GetValueOrDefault(start) : null;
+
+    private HistoryRow? Find(HistoryTier tier, long start, ulong key, ref int position)
+    {
+        if (Buffered(tier, start) is { } rows)
+            return Array.FindIndex(rows, row => row.Key == key) is >= 0 and var at ? rows[at] : null;
+        try
+        {
+            return _tiers.Value[tier.Step].With(start)?.Find(start, key, ref position);
+        }
+        catch (Exception e) when (IsDiskError(e))
+        {
+            LogUnreadable(_logger, e.Message);
+            return null;
+        }
+    }
+
+    private void WriteBuffered()
+    {
+        foreach (var (start, rows) in _buffered)
+            Write(HistoryTier.Finest, start, rows);
+        _buffered = _buffered.Clear();
+    }
+
+    private void Write(HistoryTier tier, long start, ReadOnlySpan<HistoryRow> rows)
+    {
+        try
+        {
+            if (MeasureDisk(Path.GetDirectoryName(_directory)!) is { } disk
+                && disk.FreeBytes < Reserve.BytesOf(disk.TotalBytes))
+                throw new IOException($"only {Amounts.OfBytes(disk.FreeBytes)} of disk space is free");
+            var files = _tiers.Value[tier.Step];
+            files.Open(start).Append(start, rows);
+            files.Trim(Now);
+            if (_isFailing)
+                LogResumed(_logger);
+            _isFailing = false;
+        }
+        catch (Exception e) when (IsDiskError(e))
+        {
+            if (!_isFailing)
+                LogPaused(_logger, _directory, e.Message);
+            _isFailing = true;
+        }
+    }
+
+    private Dictionary<int, TierFiles> Load()
+    {
+        var tiers = HistoryTier.All.ToDictionary(tier => tier.Step, tier => new TierFiles(_directory, tier));
+        foreach (var files in tiers.Values)
+            Try(() =>
+            {
+                foreach (var start in files.List())
+                    Try(() => files.Open(start));
+            });
+        return tiers;
+
+        void Try(Action open)
+        {
+            try
+            {
+                open();
+            }
+            catch (Exception e) when (IsDiskError(e))
+            {
+                LogSkipped(_logger, e.Message);
+            }
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "the usage history in {Directory} cannot be written, and will have a gap: {Why}")]
+    private static partial void LogPaused(ILogger logger, string directory, string why);
+
+    [LoggerMessage(LogLevel.Information, "the usage history is written again")]
+    private static partial void LogResumed(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "a part of the usage history cannot be opened: {Why}")]
+    private static partial void LogSkipped(ILogger logger, string why);
+
+    [LoggerMessage(LogLevel.Debug, "a frame of the usage history cannot be read: {Why}")]
+    private static partial void LogUnreadable(ILogger logger, string why);
+}

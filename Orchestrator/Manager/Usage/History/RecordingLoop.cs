@@ -1,0 +1,38 @@
+using System.Runtime.InteropServices;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Usage;
+using Orchestrator.Control.Usage.History;
+
+namespace Orchestrator.Manager.Usage.History;
+
+/// <summary>Samples the leader's view of usage, and stores a frame for each step of the finest tier.</summary>
+internal sealed class RecordingLoop(
+    HistoryStore history, StateStore store, Func<UsageSnapshot> usage, TimeProvider time)
+{
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var (tier, now) = (HistoryTier.Finest, time.GetUtcNow().ToUnixTimeSeconds());
+        var recordedUntil = history.FrameStarts(tier).Where(start => start < now).Select(start => start + tier.Step)
+            .DefaultIfEmpty(now).Max();
+        var recorder = new UsageRecorder(DateTimeOffset.FromUnixTimeSeconds(recordedUntil));
+        while (true)
+        {
+            await Task.Delay(UntilNextSample(usage().Period, time.GetUtcNow()), time, ct);
+            var at = time.GetUtcNow();
+            if (recorder.TakeFrame(at) is var (start, rows))
+                history.Append(tier, start, CollectionsMarshal.AsSpan(rows));
+            recorder.Sample(store.Current, usage(), at);
+        }
+    }
+
+    /// <summary>
+    /// Samples about as often as nodes report, at an interval that divides the step. They are offset from the step's
+    /// boundaries, so that an imprecise timer leaves no step without one.
+    /// </summary>
+    private static TimeSpan UntilNextSample(TimeSpan period, DateTimeOffset now)
+    {
+        var interval = period.TotalSeconds switch { < 5 => 2_000, < 10 => 5_000, _ => 10_000 };
+        var wait = interval - ((now.ToUnixTimeMilliseconds() - 500) % interval);
+        return TimeSpan.FromMilliseconds(wait < 100 ? wait + interval : wait);
+    }
+}

@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using Orchestrator.Control.Usage;
+using Orchestrator.Manager.Sessions;
+
+namespace Orchestrator.Manager.Usage;
+
+/// <summary>Collects the nodes' usage reports and publishes snapshots. A session never waits for it.</summary>
+internal sealed class UsageIntake
+{
+    private const int SnapshotsPerPeriod = 5;
+
+    private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
+
+    private readonly DispatchingContext _context;
+    private readonly SessionTable _sessions;
+    private readonly UsageAggregator _aggregator;
+    private readonly ConcurrentDictionary<NodeId, ReceivedUsage> _inbox = new();
+    private readonly Signal _received;
+    private readonly long _started;
+    private volatile UsageSnapshot _current;
+
+    public UsageIntake(DispatchingContext context, SessionTable sessions)
+    {
+        (_context, _sessions, _started) = (context, sessions, context.Time.GetTimestamp());
+        _received = new Signal(context.Time);
+        _aggregator = new UsageAggregator(context.Store.Current);
+        _current = new UsageSnapshot { At = context.Now, Period = _aggregator.Period };
+    }
+
+    public UsageSnapshot Current => _current;
+
+    private TimeSpan Elapsed => _context.Time.GetElapsedTime(_started);
+
+    /// <summary>Replaces a report of the node that is still waiting.</summary>
+    public void Add(NodeId node, UsageReport report)
+    {
+        _inbox[node] = new(node, UsageValidation.Check(report, node, _context.Store.Current), _context.Now, Elapsed);
+        _received.Set();
+    }
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            var period = _current.Period;
+            await _received.WaitAsync(period, ct);
+            foreach (var (node, _) in _inbox)
+                if (_inbox.TryRemove(node, out var received))
+                    _aggregator.Add(received);
+            _current = _aggregator.Snapshot(_context.Store.Current, _context.Now, Elapsed);
+            if (_current.Period != period)
+                await _sessions.NudgeInBatchesAsync(_sessions.Nodes);
+            var interval = period / SnapshotsPerPeriod;
+            await Task.Delay(interval > MinInterval ? interval : MinInterval, _context.Time, ct);
+        }
+    }
+}

@@ -1,7 +1,0 @@
-namespace Orchestrator.Manifests.Translation;
-
-internal static class TemplateText
-{
-    /// <summary>Protects text in a field in which swarmnet expands templates.</summary>
-    public static string Escape(string text) => text.Replace("{{", "{{\"{{\"}}", StringComparison.Ordinal);
-}

@@ -1,7 +1,0 @@
-namespace Orchestrator.Model.Words;
-
-public static class BudgetLabels
-{
-    /// <summary>The PodDisruptionBudgets that select a service; see <see cref="DisruptionBudget.Of"/>.</summary>
-    public const string Budgets = "com.swarmnet.manifest.budgets";
-}

@@ -1,4 +1,0 @@
-namespace Orchestrator.Networking.DockerPlugin;
-
-/// <summary>The engine's call is refused for good; the message is for the engine's user.</summary>
-internal sealed class PluginException(string message, Exception? inner = null) : Exception(message, inner);

@@ -1,0 +1,254 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Plugins;
+using Orchestrator.NodeAgent.Clustering;
+using Orchestrator.NodeAgent.Engines;
+using Orchestrator.NodeAgent.Images;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Guests;
+using Orchestrator.NodeAgent.Plugins;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Sessions;
+using Orchestrator.NodeAgent.Streams;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Usage;
+using Orchestrator.NodeAgent.Volumes;
+
+namespace Orchestrator.NodeAgent;
+
+/// <summary>
+/// The part of the daemon that runs tasks on this host, as the managers want it. Ending it, in whatever way, ends
+/// no task:
+/// the next one takes them up again.
+/// </summary>
+public sealed partial class Agent : IDisposable
+{
+    /// <summary>A runtime that hangs does not keep the node from greeting its managers.</summary>
+    private static readonly TimeSpan FirstAnswer = TimeSpan.FromSeconds(3);
+
+    private readonly ContainerDirectory _directory;
+    private readonly AgentContext _context;
+    private readonly EngineMonitor _monitor;
+    private readonly RuntimeCalls _calls;
+    private readonly LocalPorts _ports;
+    private readonly Worker _worker;
+    private readonly AgentStateFile _file;
+    private readonly ManagerRoster _roster;
+    private readonly Fence _fence;
+    private readonly SessionLoop _sessions;
+    private readonly CertificateRenewal _renewal;
+    private readonly TrustKeeper _trust;
+    private readonly EngineNetworkKeeper _engineNetworks;
+    private readonly GuestLoops _guests;
+    private readonly VolumeAgent _volumes;
+    private readonly ImageAgent _images;
+    private readonly TaskMeter _meter;
+    private readonly UsageSampler _usage;
+    private readonly StreamServer _streams;
+    private readonly SinkLoops _logSinks;
+    private readonly ILogger _log;
+
+    public Agent(AgentContext context)
+    {
+        _context = context;
+        _log = context.Loggers.For("Agents.Agent");
+        var outbox = new StatusOutbox(context.Clock);
+        _directory = new ContainerDirectory(context.Runtime, context.Clock);
+        var storage = new NodeStorage(context);
+        _monitor = new EngineMonitor(context, storage, new EngineEvents
+        {
+            Changed = () => _sessions!.Wake(), Recovered = Recover, Unavailable = outage => _worker!.Apply(outage),
+        });
+        _calls = new RuntimeCalls(context, _directory, () => _monitor.Current);
+        var runners = new RunnerTable(context, _calls, new TaskRunnerEvents
+        {
+            Changed = TaskChanged,
+            SaveNow = () => _file!.Save(),
+            StatusChanged = outbox.Put,
+            CallFailed = CallFailed,
+        });
+        _volumes = new VolumeAgent(context, _monitor);
+        _meter = new TaskMeter(context, runners);
+        _logSinks = LogSink.Loops(context, runners.Records);
+        _usage = new UsageSampler(context, () => runners.Records())
+        {
+            Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.TakeMemoryPressure,
+        };
+        _images = new ImageAgent(context, storage, runners, _monitor.Suspect);
+        storage.Images?.Changed = _monitor.TakeImages;
+        _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
+        _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
+        _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
+        _roster = new ManagerRoster(context.Options.Managers, context.Options.HeardManagers);
+        _file = new AgentStateFile(
+            context, () => new AgentState { Tasks = runners.Records(), Session = _roster.Settings });
+        var networks = new KnownNetworks();
+        _engineNetworks = new EngineNetworkKeeper(context, networks);
+        _guests = new GuestLoops(context, _roster, networks);
+        networks.Changed = () =>
+        {
+            _engineNetworks.Look();
+            _guests.Look();
+        };
+        var lease = new ManagerLease(
+            Path.Combine(context.Options.DataDirectory, ManagerLease.FileName), context.Uptime,
+            context.Loggers.For("Agents.ManagerLease"));
+        _fence = new Fence(context, runners, lease) { Asks = () => _sessions!.Wake() };
+        var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
+        {
+            Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence, Volumes = _volumes,
+            Streams = _streams, Usage = _usage,
+        };
+        _trust = new TrustKeeper(context, _roster, Renewed, () => _renewal!.Look());
+        _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
+        _renewal = new CertificateRenewal(context, _roster, _trust);
+        outbox.Ready = _sessions.Wake;
+        context.Network.Changed = TakeNetworkNews;
+    }
+
+    /// <summary>
+    /// As the runtime last described itself; its <see cref="NodeDescription.RuntimeError"/> says what is wrong.
+    /// </summary>
+    public NodeDescription Description => _monitor.Current;
+
+    /// <inheritdoc cref="TaskMeter.ReadAsync"/>
+    public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => _meter.ReadAsync(ct);
+
+    /// <summary><c>ip:port</c> of the managers that are known here, the best one first.</summary>
+    public ImmutableArray<string> Managers => _roster.Known;
+
+    /// <summary>What the managers want this node to be, as last heard; null when they never said.</summary>
+    public NodeRole? WantedRole => _roster.Settings.Role;
+
+    public bool HasSession => _roster.HasSession;
+
+    /// <inheritdoc cref="ManagerRoster.Suggest"/>
+    public void SuggestManager(string manager) => _roster.Suggest(manager);
+
+    /// <inheritdoc cref="TrustKeeper.TryCatchUpAsync"/>
+    public Task<bool> TryCatchUpAsync(string manager, CancellationToken ct) =>
+        _trust.TryCatchUpAsync(manager, LogLevel.Debug, ct);
+
+    /// <summary>Until cancelled. A failure in one part ends all, with that failure.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var state = _file.Load();
+        _roster.Learn(state.Session);
+        var tasks = new ExclusiveTaskFiles(_context.Options.DataDirectory, _log).MarkFenced(state.Tasks);
+        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.AskAsync(FirstAnswer, ct));
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task[] parts =
+        [
+            _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
+            _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
+            .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
+            _trust.FollowAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
+            _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
+            _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.StoreIdentitiesAsync(stop.Token),
+        ];
+        await EndTogetherAsync(parts, stop);
+        ct.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>
+    /// Stops and removes every task of this cluster, as when the node leaves. <see cref="RunAsync"/> must be running.
+    /// Other nodes have a moment to send them no new connections any more. Then the session ends, and there is none
+    /// until <see cref="ResumeSessions"/>: it would bring the tasks back.
+    /// </summary>
+    /// <exception cref="RuntimeException">the runtime does not answer</exception>
+    public async Task StopAllTasksAsync(CancellationToken ct)
+    {
+        if (!_sessions.IsRemoved && _worker.LeaveRotation())
+            await Task.Delay(TaskStepper.RotationLimit, _context.Clock, ct);
+        try
+        {
+            await _sessions.HoldAsync(ct);
+        }
+        catch (OperationCanceledException)
+        {
+            LogSessionStays();
+            throw;
+        }
+        await _worker.StopAllAsync(ct);
+    }
+
+    /// <summary>The node stays after all: the managers say again what it should run.</summary>
+    public void ResumeSessions()
+    {
+        _worker.Stay();
+        _sessions.Resume();
+    }
+
+    public void Dispose()
+    {
+        _worker.Dispose();
+        _calls.Dispose();
+        _images.Dispose();
+        _directory.Dispose();
+        _sessions.Dispose();
+    }
+
+    /// <summary>
+    /// The session may end by itself, when the node was removed; any other part that ends has failed.
+    /// </summary>
+    private static async Task EndTogetherAsync(Task[] parts, CancellationTokenSource stop)
+    {
+        var open = parts.ToList();
+        while (open.Count > 0)
+        {
+            var ended = await Task.WhenAny(open);
+            open.Remove(ended);
+            if (!ended.IsCompletedSuccessfully)
+                await stop.CancelAsync();
+        }
+        foreach (var failed in parts.Where(part => part.IsFaulted))
+            await failed;
+    }
+
+    private void Renewed()
+    {
+        _sessions.Reconnect();
+        _context.Options.IdentityChanged();
+    }
+
+    private void TakeSettings()
+    {
+        _file.Changed();
+        _trust.Take(_roster.Settings.Trust);
+        _usage.SetPeriod(_roster.Settings.UsagePeriod);
+        _renewal.Look();
+    }
+
+    private void Recover()
+    {
+        _worker.Recover();
+        _guests.EngineRecovered();
+        _engineNetworks.Look();
+    }
+
+    private void TaskChanged()
+    {
+        _file.Changed();
+        _ports.Look();
+    }
+
+    private void TakeNetworkNews()
+    {
+        _monitor.TakeNetworking();
+        _sessions.Wake();
+    }
+
+    private void CallFailed(TaskId task, Step.Call call, RuntimeException error)
+    {
+        AgentInstruments.FailedCalls.Add(1);
+        LogCallFailed(task.Value, call.GetType().Name, error.Message);
+        if (error.Failure == RuntimeFailure.Unavailable)
+            _monitor.Suspect();
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "the session with the managers did not close in time")]
+    private partial void LogSessionStays();
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "task {Task}: {Call} failed: {Error}")]
+    private partial void LogCallFailed(string task, string call, string error);
+}

@@ -1,0 +1,53 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Audit;
+using Orchestrator.Core.Plugins;
+using Orchestrator.Core.Security;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Orchestrator.NodeAgent.Secrets;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Traffic;
+
+namespace Orchestrator.NodeAgent;
+
+/// <summary>What every part of one agent shares.</summary>
+public sealed record AgentContext(
+    AgentOptions Options, IContainerRuntime Runtime, LiveIdentity Identity, TimeProvider Clock)
+{
+    public required ILoggerFactory Loggers { get; init; }
+
+    /// <summary>The agent is told of its changes.</summary>
+    public required INodeNetwork Network { get; init; }
+
+    /// <summary>Null where tasks do not run on Docker.</summary>
+    public TaskSockets? Sockets { get; init; }
+
+    /// <summary>The daemon's audit log, which managers search through a stream.</summary>
+    public AuditLog? Audit { get; init; }
+
+    /// <summary>The counters of the node's proxies, which managers read through a stream.</summary>
+    public TrafficMeter? Traffic { get; init; }
+
+    public AccessLogReader? AccessLog { get; init; }
+
+    /// <summary>Null outside of the daemon.</summary>
+    internal PluginHost? PluginHost { get; init; }
+
+    public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
+
+    /// <summary>Spreads retries; not for secrets.</summary>
+    public Chance Chance { get; init; } = new();
+
+    /// <summary>Of the host; not <see cref="Clock"/>, which stands still while the host sleeps.</summary>
+    public Func<HostUptime> Uptime { get; init; } = HostUptime.Read;
+
+    public Func<TimeProvider, CancellationToken, Task<bool>> IsHostStopping { get; init; } =
+        HostShutdown.IsInProgressAsync;
+
+    internal TaskFileStore Files { get; } = new(Options.MemoryDirectory);
+
+    public DateTimeOffset Now => Clock.GetUtcNow();
+
+    public Moment Moment => new(Now, Chance.Next());
+}

@@ -1,0 +1,90 @@
+using Orchestrator.Core.Security;
+
+namespace Orchestrator.NodeAgent;
+
+/// <summary>What the agent is told by the daemon.</summary>
+public sealed record AgentOptions
+{
+    /// <summary>The agent's own directory; exists already, readable by its owner only.</summary>
+    public required string DataDirectory { get; init; }
+
+    /// <summary>
+    /// The agent's own directory in memory, there while tasks have secrets and configs. Empty: the host has no place
+    /// for it.
+    /// </summary>
+    public string MemoryDirectory { get; init; } = "";
+
+    public required string Hostname { get; init; }
+
+    /// <inheritdoc cref="VolumeInventory.FormerNodeIds"/>
+    public ImmutableArray<string> FormerNodeIds { get; init; } = [];
+
+    public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
+
+    /// <summary>Kept back for the host itself.</summary>
+    public NodeResources Reserved { get; init; } = new();
+
+    /// <summary>Beside those that the runtime knows of.</summary>
+    public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
+
+    /// <summary>See <see cref="Core.Options.NodeAllowances"/>.</summary>
+    public AgentAbilities AllowedHostAccess { get; init; }
+
+    /// <summary>With less free disk space, the node takes no new tasks.</summary>
+    public FreeSpaceThreshold MinFreeDisk { get; init; }
+
+    /// <summary>With less free disk space, unneeded images are removed.</summary>
+    public FreeSpaceThreshold ImageGcFreeDisk { get; init; }
+
+    /// <summary>With less available memory, the node is under memory pressure.</summary>
+    public FreeSpaceThreshold MinFreeMemory { get; init; }
+
+    /// <summary>The directory that holds the <c>proc</c> and <c>sys</c> to sample; empty for the root.</summary>
+    public string KernelRoot { get; init; } = "";
+
+    public string DaemonVersion { get; init; } = "";
+
+    /// <summary><c>ip:port</c> of managers to try besides those that earlier sessions named.</summary>
+    public ImmutableArray<string> Managers { get; init; } = [];
+
+    /// <summary><c>ip:port</c> of managers to try as long as no session has named any.</summary>
+    public ImmutableArray<string> HeardManagers { get; init; } = [];
+
+    /// <summary>
+    /// Path at which the networks' helper asks for containers that are no tasks; empty: they join no networks here.
+    /// </summary>
+    public string GuestSocket { get; init; } = "";
+
+    /// <summary>Runtime calls of one kind at once.</summary>
+    public int Parallelism { get; init; } = 16;
+
+    /// <summary>Concurrent streams to managers. <c>docker stats</c> needs one for each container.</summary>
+    public int MaxStreams { get; init; } = 256;
+
+    /// <summary>How often everything is looked at, in case a hint was lost.</summary>
+    public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>How often the runtime describes itself.</summary>
+    public TimeSpan DescribeInterval { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>
+    /// Called once when the managers say that this node is not of the cluster any more; no session is tried after
+    /// it.
+    /// </summary>
+    public Action NodeRemoved { get; init; } = static () => { };
+
+    /// <summary>Encrypts the agent's state file while autolock is on.</summary>
+    public DiskSeal Seal { get; init; } = DiskSeal.None;
+
+    /// <summary>
+    /// Whether the node may follow a CA rotation to these roots yet. A manager waits until its snapshot has them:
+    /// otherwise it could not explain its own certificates to another manager after a restart without a quorum.
+    /// </summary>
+    public Func<ImmutableArray<string>, bool> MayTrust { get; init; } = static _ => true;
+
+    /// <summary>Stores a renewed identity; called before it is used.</summary>
+    public Action<NodeIdentity> SaveIdentity { get; init; } = static _ => { };
+
+    /// <summary>Called when the renewed identity is in use.</summary>
+    public Action IdentityChanged { get; init; } = static () => { };
+}

@@ -1,0 +1,61 @@
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.Processes;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>
+/// A mount namespace in which the links and devices below one directory cannot be followed or opened. restic walks by
+/// path, so a task could otherwise lead it to the host's files by replacing a directory with a link.
+/// </summary>
+internal sealed class ConfinedMount(string nsenter, SafeFileHandle space) : IDisposable
+{
+    private const uint NoSymlinkFollow = 0x100;
+
+    /// <summary>Older kernels ignore <see cref="NoSymlinkFollow"/> without an error.</summary>
+    private static readonly Version MinKernel = new(5, 10);
+
+    /// <returns>null without Linux 5.10, <c>nsenter</c> or the right to mount</returns>
+    public static ConfinedMount? Create(string directory)
+    {
+        if (Environment.OSVersion.Version < MinKernel
+            || ProgramPath.Find("nsenter", ProgramPath.Default, "/") is not { } program)
+            return null;
+        SafeFileHandle? handle = null;
+        // The thread stays in the namespace, so it does nothing else: threads that it started would inherit it.
+        var thread = new Thread(() => handle = Enter(directory));
+        thread.Start();
+        thread.Join();
+        return handle is null ? null : new ConfinedMount(program, handle);
+    }
+
+    /// <summary>
+    /// The words before a command that runs in the namespace. nsenter's own <c>--wd</c> would open the working
+    /// directory outside of it.
+    /// </summary>
+    public string[] Prefix(string workingDirectory) =>
+    [
+        nsenter, $"--mount=/proc/{Environment.ProcessId}/fd/{space.DangerousGetHandle()}", "--",
+        "/bin/sh", "-c", """cd "$0" && exec "$@" """, workingDirectory,
+    ];
+
+    public void Dispose() => space.Dispose();
+
+    private static SafeFileHandle? Enter(string directory)
+    {
+        const uint Limits = NoSymlinkFollow | LibC.MS_NODEV | LibC.MS_NOSUID | LibC.MS_NOEXEC;
+        if (LibC.unshare(LibC.CLONE_NEWNS) != 0
+            || LibC.mount("", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null) != 0
+            || LibC.mount(directory, directory, null, LibC.MS_BIND, null) != 0
+            || LibC.mount("", directory, null, LibC.MS_REMOUNT | LibC.MS_BIND | Limits, null) != 0)
+            return null;
+        try
+        {
+            return File.OpenHandle("/proc/thread-self/ns/mnt");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+}

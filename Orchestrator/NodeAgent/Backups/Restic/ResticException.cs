@@ -1,0 +1,7 @@
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>A failure of restic, with a message for the user that contains no credentials.</summary>
+internal sealed class ResticException(string message) : Exception(message)
+{
+    public bool IsLocked { get; init; }
+}

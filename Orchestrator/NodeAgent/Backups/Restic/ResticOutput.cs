@@ -1,0 +1,174 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>How a restic process ended. The checks cover version 0.14, which exits with 1 for every failure.</summary>
+/// <param name="Errors">the last lines of its standard error, without credentials</param>
+internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
+{
+    public const int Incomplete = 3;
+
+    private const int MaxMessageLength = 600;
+
+    /// <summary>Some error was not about a file that was deleted during the backup.</summary>
+    public bool HasReadErrors { get; init; }
+
+    /// <summary>The storage responded, and has no repository. An unreachable server does not count.</summary>
+    public bool IsRepositoryMissing => Code == 10 || (Code != 0 && Errors.Any(line =>
+        line.Contains(ResticOutput.NoConfig, StringComparison.Ordinal)
+        && (line.EndsWith("config: no such file or directory", StringComparison.Ordinal)
+            || line.Contains("specified key does not exist", StringComparison.Ordinal)
+            || line.Contains("specified bucket does not exist", StringComparison.Ordinal))));
+
+    public bool IsLocked => Code == 11 || (Code == 1 && Mentions("repository is already locked"));
+
+    public string Message
+    {
+        get
+        {
+            if (Code == 12 || Mentions("wrong password or no key found"))
+                return "the password does not open the repository: check the password secret";
+            var text = string.Join("; ", Errors.SkipWhile(line => Mentions("Fatal: ") && !IsFatal(line))
+                .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal)).Distinct())
+                .Replace("Fatal: ", "", StringComparison.Ordinal);
+            return text.Length == 0 ? $"restic exited with code {Code}"
+                : "restic: " + (text.Length > MaxMessageLength ? text[..MaxMessageLength] + "…" : text);
+        }
+    }
+
+    /// <exception cref="ResticException">restic failed</exception>
+    public void Require()
+    {
+        if (Code != 0)
+            throw new ResticException(Message) { IsLocked = IsLocked };
+    }
+
+    private static bool IsFatal(string line) => line.Contains("Fatal: ", StringComparison.Ordinal);
+
+    private bool Mentions(string text) => Errors.Any(line => line.Contains(text, StringComparison.Ordinal));
+}
+
+/// <summary>Reads restic's <c>--json</c> output. Pure.</summary>
+internal static class ResticOutput
+{
+    public const string NoConfig = "unable to open config file";
+    public const string NoSuchFile = "no such file or directory";
+    public const string NotDirectory = "not a directory";
+
+    /// <summary>Enough for the names of the volumes that are saved in one stop.</summary>
+    private const int MaxTags = 128;
+
+    private const int MaxTagLength = 300;
+
+    private static readonly string[] PermanentErrors =
+        ["bucket does not exist", "Access Denied", "Access Key Id", "signature", "x509: ", NotDirectory];
+
+    /// <summary>Newer versions retry for 15 minutes to open a repository, whatever the storage responds.</summary>
+    /// <returns>the error as version 0.14 reports it; null unless the line announces a pointless retry</returns>
+    public static string? PermanentError(string line) =>
+        line.StartsWith("Stat(<config/", StringComparison.Ordinal) && line.Split(": ", 2) is [_, var cause]
+        && PermanentErrors.Any(error => cause.Contains(error, StringComparison.OrdinalIgnoreCase))
+            ? $"Fatal: {NoConfig}: {cause}"
+            : null;
+
+    /// <returns>null for a line that is not a JSON message</returns>
+    public static ResticLine? Parse(string line)
+    {
+        // Some versions clear the terminal's line first.
+        var start = line.IndexOf('{', StringComparison.Ordinal);
+        if (start < 0 || (start > 0 && line[0] != '\e'))
+            return null;
+        try
+        {
+            return JsonSerializer.Deserialize(line.AsSpan(start), ResticJson.Default.ResticLine);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The text of a line of standard error, which may be JSON.</summary>
+    public static string ErrorText(string line)
+    {
+        if (Parse(line) is not { } message)
+            return line.Trim();
+        if (message.Error.ValueKind != JsonValueKind.Object)
+            return message.Message ?? line;
+        return CauseOf(message) ?? $"{message.Item}: cannot be read";
+    }
+
+    /// <returns>the text of an error about a file; null if restic gave none</returns>
+    public static string? CauseOf(ResticLine line)
+    {
+        if (line.Error.ValueKind != JsonValueKind.Object)
+            return null;
+        if (line.Error.TryGetProperty("message", out var text))
+            return text.ToString();
+        // Version 0.14 writes Go's error value, in which "Err" is the errno.
+        if (!line.Error.TryGetProperty("Err", out var errno) || errno.ValueKind != JsonValueKind.Number
+            || !errno.TryGetInt32(out var number))
+            return null;
+        return $"{line.Item}: " + number switch { 2 => NoSuchFile, 20 => NotDirectory, _ => $"error number {number}" };
+    }
+
+    /// <param name="line">such as <c>restic 0.18.1-dev (compiled manually)</c></param>
+    public static Version? VersionOf(string line) =>
+        line.Split(' ', '-', '+') is ["restic", var number, ..] && Version.TryParse(number, out var version)
+            ? version
+            : null;
+
+    public static bool IsSnapshotId(string? id) =>
+        id is { Length: >= 8 and <= 64 } && id.All(char.IsAsciiHexDigitLower);
+
+    public static ResticSnapshot ToSnapshot(ResticLine line) => new()
+    {
+        Id = line.Id!,
+        Time = line.Time,
+        Tags = [.. (line.Tags ?? []).Where(tag => tag is { Length: <= MaxTagLength }).Take(MaxTags)],
+        Bytes = line.Summary?.TotalBytesProcessed ?? 0,
+    };
+}
+
+/// <summary>The fields in use of progress messages, errors, snapshots and the entries of a listing.</summary>
+internal sealed class ResticLine
+{
+    public string? MessageType { get; set; }
+
+    public string? Message { get; set; }
+
+    public JsonElement Error { get; set; }
+
+    public string? Item { get; set; }
+
+    public string? During { get; set; }
+
+    public long FilesDone { get; set; }
+
+    public long BytesDone { get; set; }
+
+    public long TotalBytes { get; set; }
+
+    public long TotalBytesProcessed { get; set; }
+
+    public string? SnapshotId { get; set; }
+
+    public string? Id { get; set; }
+
+    public DateTimeOffset Time { get; set; }
+
+    public string[]? Tags { get; set; }
+
+    public ResticLine? Summary { get; set; }
+
+    public string? Type { get; set; }
+
+    public string? Path { get; set; }
+
+    public long Size { get; set; }
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(ResticLine))]
+internal sealed partial class ResticJson : JsonSerializerContext;

@@ -1,0 +1,237 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Globalization;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>One call of restic.</summary>
+/// <param name="Read">consumes standard output to its end</param>
+internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationToken, Task> Read)
+{
+    public string Directory { get; init; } = "/";
+
+    public ConfinedMount? Mount { get; init; }
+
+    /// <summary>Null if every error about a file is a read error.</summary>
+    public VanishedFiles? Vanished { get; init; }
+
+    /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>
+    public Func<Stream, CancellationToken, Task>? Write { get; init; }
+
+    /// <summary>Gets the bytes that the process has written, every second. If it throws, restic is stopped.</summary>
+    public Action<long>? Written { get; init; }
+}
+
+/// <summary>Runs restic on one repository. No process outlives its call, or the daemon.</summary>
+/// <param name="home">for the cache and temporary files</param>
+internal sealed class ResticProcess(
+    ResticProgram program, ResticAccess access, string home, TimeSpan stallLimit, TimeProvider time)
+{
+    private const int MaxErrorLines = 8;
+
+    /// <summary>If restic exhausts the memory, the kernel must kill restic, not a task.</summary>
+    private const string WithoutOomProtection = """{ echo 500 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@" """;
+
+    /// <summary>A process that only retries requests and refreshes its lock reads less than this.</summary>
+    private const int MinProgressBytes = 256 * 1024;
+
+    /// <summary>Stays free for the node's other tasks, or 5 % of a smaller disk.</summary>
+    private const long ReservedBytes = 512L << 20;
+
+    /// <summary>For restic to remove its lock after SIGINT.</summary>
+    private static readonly TimeSpan StopGrace = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    public ResticMeter Meter { get; } = new();
+
+    private string Cache => Path.Combine(home, "cache");
+
+    public static bool IsAlmostFull(string directory) =>
+        DiskSpace.Of(directory) is { } disk && disk.FreeBytes < Math.Min(ReservedBytes, disk.TotalBytes / 20);
+
+    /// <exception cref="ResticException">restic could not be started, or stalled</exception>
+    public async Task<ResticExit> RunAsync(ResticCall call, CancellationToken ct)
+    {
+        Directory.CreateDirectory(home, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        // The repository decides how large the cache grows.
+        var hasCache = !IsAlmostFull(home);
+        if (!hasCache)
+        {
+            VolumeFiles.Delete(Cache);
+            call = call with { Arguments = ["--no-cache", .. call.Arguments] };
+        }
+        // Deleted at once: restic reads it through this process's descriptor, so a crash leaves nothing behind.
+        await using var roots = access.CaCertificates.Length > 0 ? await WriteRootsAsync(ct) : null;
+        using var process = await StartAsync(call, roots);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var errors = ReadErrorsAsync(process, call.Vanished);
+        var (reading, writing) = (call.Read(process.Output.BaseStream, life.Token), WriteAsync());
+        var isStalled = false;
+        try
+        {
+            isStalled = !await WatchAsync(process, call, hasCache, [reading, writing, errors], ct);
+            if (!isStalled)
+                await reading;
+        }
+        finally
+        {
+            await StopAsync(process);
+            await life.CancelAsync();
+            await Task.WhenAll(reading, writing, errors).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        var exit = await errors with { Code = process.ExitCode };
+        return !isStalled ? exit : throw new ResticException(
+            $"restic made no progress for {DurationSyntax.Format(stallLimit.Ticks * 100)}: check that this node can "
+            + $"reach {access.Location}{(exit.Errors is [var first, ..] ? $" ({first})" : "")}");
+
+        async Task WriteAsync()
+        {
+            if (call.Write is { } write)
+                await write(process.Input, life.Token);
+            process.Input.Close();
+        }
+    }
+
+    private async Task<FileStream> WriteRootsAsync(CancellationToken ct)
+    {
+        var file = File.Create(Path.Combine(home, Path.GetRandomFileName()), bufferSize: 0);
+        File.Delete(file.Name);
+        await file.WriteAsync(System.Text.Encoding.UTF8.GetBytes(access.CaCertificates), ct);
+        return file;
+    }
+
+    /// <summary>The kernel kills the child when the thread that started it ends, so that thread waits for it.</summary>
+    private Task<ChildProcess> StartAsync(ResticCall call, FileStream? roots)
+    {
+        var start = StartInfo(call, roots);
+        var started = new TaskCompletionSource<ChildProcess>(TaskCreationOptions.RunContinuationsAsynchronously);
+        new Thread(() =>
+        {
+            try
+            {
+                var process = ChildProcess.Start(start);
+                var exited = process.WaitForExitAsync(CancellationToken.None);
+                started.SetResult(process);
+                exited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+            }
+            catch (Win32Exception e)
+            {
+                started.SetException(new ResticException($"cannot start restic: {e.Message}"));
+            }
+        }) { IsBackground = true, Name = "restic" }.Start();
+        return started.Task;
+    }
+
+    private ProcessStartInfo StartInfo(ResticCall call, FileStream? roots)
+    {
+        // SIGKILL, because a restic that shuts down in order could save the truncated input of a dead daemon.
+        var start = ChildProcess.Piped(program.SetPriv,
+        [
+            "--pdeathsig", "KILL", "--", "/bin/sh", "-c", WithoutOomProtection, "sh",
+            .. call.Mount?.Prefix(call.Directory) ?? [], program.Restic,
+            .. roots is null ? Array.Empty<string>()
+                : [$"--cacert=/proc/{Environment.ProcessId}/fd/{roots.SafeFileHandle.DangerousGetHandle()}"],
+            .. call.Arguments,
+        ]);
+        start.WorkingDirectory = call.Directory;
+        // The daemon's own cloud credentials must not be used for a user's repository.
+        foreach (var name in start.Environment.Keys.Where(name => !IsInherited(name)).ToArray())
+            start.Environment.Remove(name);
+        (string Name, string Value)[] variables =
+        [
+            ("HOME", home), ("TMPDIR", home), ("RESTIC_CACHE_DIR", Cache),
+            ("RESTIC_PROGRESS_FPS", "1"), ("RESTIC_REPOSITORY", access.Location), ("RESTIC_PASSWORD", access.Password),
+            ("AWS_ACCESS_KEY_ID", access.AccessKey), ("AWS_SECRET_ACCESS_KEY", access.SecretKey),
+            ("AWS_DEFAULT_REGION", access.Region),
+        ];
+        foreach (var (name, value) in variables.Where(variable => variable.Value.Length > 0))
+            start.Environment[name] = value;
+        return start;
+    }
+
+    private static bool IsInherited(string name) =>
+        name.ToUpperInvariant() is "HTTP_PROXY" or "HTTPS_PROXY" or "NO_PROXY" or "SSL_CERT_FILE" or "SSL_CERT_DIR";
+
+    /// <returns>false if the process stalled</returns>
+    private async Task<bool> WatchAsync(
+        ChildProcess process, ResticCall call, bool hasCache, List<Task> pipes, CancellationToken ct)
+    {
+        var exited = process.WaitForExitAsync(ct);
+        var (read, steps, advancedAt) = (0L, Meter.Steps, time.GetTimestamp());
+        while (!exited.IsCompleted)
+        {
+            var first = await Task.WhenAny([exited, Task.Delay(PollInterval, time, CancellationToken.None), .. pipes]);
+            // A broken pipe means that restic is exiting, and its own error says why.
+            if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
+                await first;
+            call.Written?.Invoke(Counter(process.Id, "wchar:"));
+            if (hasCache && IsAlmostFull(home))
+                throw new ResticException($"the disk of {home} is almost full: the next attempt uses no cache");
+            var now = Counter(process.Id, "rchar:");
+            if (now - read >= MinProgressBytes || Meter.Steps != steps || Meter.IsBlocked)
+                (read, steps, advancedAt) = (now, Meter.Steps, time.GetTimestamp());
+            else if (time.GetElapsedTime(advancedAt) > stallLimit)
+                return false;
+        }
+        await exited;
+        return true;
+    }
+
+    private static long Counter(int pid, string name)
+    {
+        try
+        {
+            return File.ReadLines($"/proc/{pid}/io").FirstOrDefault(
+                line => line.StartsWith(name, StringComparison.Ordinal)) is { } found
+                ? long.Parse(found.AsSpan(name.Length), CultureInfo.InvariantCulture)
+                : 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 0; // it has just exited
+        }
+    }
+
+    private async Task StopAsync(ChildProcess process)
+    {
+        if (process.HasExited)
+            return;
+        _ = LibC.kill(process.Id, LibC.SIGINT);
+        var exited = process.WaitForExitAsync(CancellationToken.None);
+        await exited.WaitAsync(StopGrace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        process.Kill();
+        await exited;
+    }
+
+    private async Task<ResticExit> ReadErrorsAsync(ChildProcess process, VanishedFiles? vanished)
+    {
+        var (lines, hasReadErrors) = (new Queue<string>(), false);
+        await ResticRecordStream.ReadLinesAsync(process.Errors.BaseStream, raw =>
+        {
+            if (ResticOutput.Parse(raw) is { Item: not null } error && vanished?.Explains(error) == true)
+                return;
+            hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal);
+            foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            {
+                var permanent = ResticOutput.PermanentError(line);
+                if (permanent is not null)
+                    process.Kill(); // it has no lock yet
+                lines.Enqueue(Redacted(permanent ?? line));
+                if (lines.Count > MaxErrorLines)
+                    lines.Dequeue();
+            }
+        }, CancellationToken.None);
+        return new ResticExit(0, [.. lines]) { HasReadErrors = hasReadErrors };
+    }
+
+    /// <summary>A server may repeat a key in its error. A short value would garble restic's own words.</summary>
+    private string Redacted(string line)
+    {
+        foreach (var secret in (ReadOnlySpan<string>)[access.SecretKey, access.AccessKey])
+            if (secret.Length >= 8)
+                line = line.Replace(secret, "***", StringComparison.Ordinal);
+        return line;
+    }
+}

@@ -1,0 +1,21 @@
+using Orchestrator.NodeAgent.Runtime.Processes;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>The host's restic, and the <c>setpriv</c> that ties its life to the daemon's.</summary>
+internal sealed record ResticProgram(string Restic, string SetPriv)
+{
+    /// <summary>Searched for each operation, so that an installation needs no restart of the daemon.</summary>
+    /// <param name="path">null: the daemon's <c>PATH</c>, then the standard directories</param>
+    /// <exception cref="ResticException">a program is not installed</exception>
+    public static ResticProgram Find(string? path = null)
+    {
+        path ??= $"{Environment.GetEnvironmentVariable("PATH")}:{ProgramPath.Default}";
+        return new(
+            ProgramPath.Find("restic", path, "/") ?? throw new ResticException(
+                "restic is not installed: install version 0.14 or newer with apt install restic, dnf install restic, "
+                + "or from https://restic.net"),
+            ProgramPath.Find("setpriv", $"{path}:{ProgramPath.Default}", "/") ?? throw new ResticException(
+                "setpriv is not installed: install the package util-linux"));
+    }
+}

@@ -1,0 +1,260 @@
+using System.Text.Json;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>The operations on the snapshots of one volume. All of them throw <see cref="ResticException"/>.</summary>
+internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest request, TimeProvider time)
+{
+    /// <summary>The newest ones are listed.</summary>
+    private const int MaxSnapshots = 5000;
+
+    /// <summary>Of all listed snapshots, so that they fit into one frame.</summary>
+    private const int MaxTagBytes = ResticStreamRequest.MaxFrameBytes * 3 / 4;
+
+    private const string NoConfinement =
+        "files cannot be read safely while tasks run, which needs Linux 5.10, nsenter and the right to mount";
+
+    private static readonly Version MinVersion = new(0, 14);
+    private static readonly Version SparseVersion = new(0, 15);
+
+    /// <summary>A host name of its own hides a precopy from <c>restic restore latest --host</c>.</summary>
+    private string PrecopyHost => $"{request.Host}@precopy";
+
+    /// <summary>Only backups are refused: a restore is worth trying with any version.</summary>
+    public async Task<ResticResult> CheckVersionAsync(CancellationToken ct)
+    {
+        var version = await VersionAsync(ct);
+        return version >= MinVersion ? new ResticResult() : throw new ResticException(
+            (version is null ? "restic does not report its version" : $"restic {version} is too old")
+            + $": install version {MinVersion} or newer from https://restic.net");
+    }
+
+    public async Task<ResticResult> PrepareAsync(CancellationToken ct)
+    {
+        await CheckVersionAsync(ct);
+        var (result, location) = (await ListAsync(creates: true, ct), request.Access.Location);
+        var isRemote = location.StartsWith('/')
+            && await Task.Run(() => new DriveInfo(location).DriveType == DriveType.Network, ct).WaitAsync(ct);
+        return result with { IsOnNetworkStorage = isRemote };
+    }
+
+    public async Task<ResticResult> ListAsync(bool creates, CancellationToken ct)
+    {
+        var (exit, snapshots) = await SnapshotsAsync(request.Host, [ResticSnapshot.Tag], request.Snapshot, ct);
+        if (!exit.IsRepositoryMissing)
+        {
+            exit.Require();
+            return new ResticResult { Snapshots = snapshots };
+        }
+        if (!creates)
+            throw new ResticException($"there is no repository at {request.Access.Location}");
+        await RunAsync(["init"], ct);
+        return new ResticResult { IsNewRepository = true };
+    }
+
+    public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct)
+    {
+        var isPrecopy = request.Operation == ResticOperation.Precopy;
+        using var mount = ConfinedMount.Create(directory);
+        if (mount is null && Environment.IsPrivilegedProcess && request.Operation != ResticOperation.BackUpStopped)
+            return isPrecopy
+                ? new ResticResult { Snapshot = request.Snapshot, Warning = $"no first pass: {NoConfinement}" }
+                : throw new ResticException($"{NoConfinement}: use --consistency stop, or a dump command");
+        var startedAt = time.GetUtcNow();
+        if (isPrecopy)
+            await Task.Run(() => VolumeFiles.Flush(directory), ct).WaitAsync(ct);
+        if (request.RereadSince is { } since)
+            await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
+        var parent = request.Snapshot.Length > 0 ? $"--parent={request.Snapshot}" : "--force";
+        var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
+        var hasFiles = await Task.Run(() => VolumeFiles.HasFiles(directory), ct).WaitAsync(ct);
+        string[] flags = hasFiles ? [parent] : [parent, $"--tag={ResticSnapshot.EmptyTag}"];
+        // By its name, because "." would lose the owner and mode of the directory.
+        var (exit, result) = await SaveAsync(
+            isPrecopy ? PrecopyHost : request.Host,
+            [.. flags, "--", Path.GetFileName(directory)],
+            call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, Vanished = vanished },
+            ct);
+        if (exit.Code == 0 || isPrecopy)
+            return result with { StartedAt = startedAt };
+        if (request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors)
+            return result with { Warning = "some files were deleted while they were backed up" };
+        var error = $"some files could not be read. {exit.Message}";
+        try
+        {
+            await RunAsync(["forget", result.Snapshot], ct);
+            return new ResticResult { Error = error };
+        }
+        catch (ResticException)
+        {
+            return result with { Error = $"{error}. Remove the incomplete snapshot: restic forget {result.Snapshot}" };
+        }
+    }
+
+    /// <param name="write">throws unless the data is complete, and then no snapshot is saved</param>
+    public async Task<ResticResult> BackUpAsync(Func<Stream, CancellationToken, Task> write, CancellationToken ct)
+    {
+        var (exit, result) = await SaveAsync(
+            request.Host, ["--stdin", $"--stdin-filename={request.FileName}", "--force"],
+            call => call with { Write = write }, ct);
+        exit.Require();
+        return result;
+    }
+
+    /// <summary>Removes the precopies, and the snapshots that the request names or its retention drops.</summary>
+    public async Task<ResticResult> PruneAsync(CancellationToken ct)
+    {
+        var keep = request.Retention;
+        (string Unit, int Count)[] counts =
+        [
+            ("last", keep.Last), ("hourly", keep.Hourly), ("daily", keep.Daily), ("weekly", keep.Weekly),
+            ("monthly", keep.Monthly),
+        ];
+        string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
+        var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
+        exit.Require();
+        string[] ids = [.. precopies.Select(one => one.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
+        if (ids.Length > 0)
+            await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
+        // By default restic also groups by path, which changes with a move or a restore.
+        if (rules.Length > 0)
+            await RunAsync(
+                ["forget", "--cleanup-cache", "--prune", "--group-by=host", .. Filter(request.Host, request.Tags),
+                    .. rules], ct);
+        return new ResticResult();
+    }
+
+    /// <param name="directory">empty, unless an earlier attempt has completed</param>
+    public async Task<ResticResult> RestoreAsync(string directory, CancellationToken ct)
+    {
+        if (Directory.EnumerateFileSystemEntries(directory).Any())
+            return new ResticResult();
+        var listing = new SnapshotListing();
+        (await restic.RunAsync(new(["ls", "--json", "--no-lock", request.Snapshot], Messages(line =>
+        {
+            listing.Add(line);
+            restic.Meter.Steps++;
+        })), ct)).Require();
+        var root = listing.RequireRoot();
+        restic.Meter.BytesTotal = listing.Bytes;
+        var staging = $"{directory}.restoring";
+        try
+        {
+            VolumeFiles.Delete(staging);
+            Directory.CreateDirectory(
+                staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            using var mount = ConfinedMount.Create(staging);
+            string[] sparse = await VersionAsync(ct) >= SparseVersion ? ["--sparse"] : [];
+            var call = new ResticCall(
+                ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
+            (await restic.RunAsync(call with { Written = Measure, Mount = mount }, ct)).Require();
+            await Task.Run(() => VolumeFiles.Publish(staging + root, directory), ct);
+        }
+        finally
+        {
+            VolumeFiles.Delete(staging);
+        }
+        return new ResticResult { Bytes = listing.Bytes };
+
+        // The snapshot's size cannot tell in advance whether it fits, because it includes the holes of sparse files.
+        void Measure(long written)
+        {
+            restic.Meter.BytesDone = Math.Clamp(written, restic.Meter.BytesDone, listing.Bytes);
+            if (ResticProcess.IsAlmostFull(directory))
+                throw new ResticException("the disk is almost full, and the snapshot holds "
+                    + $"{Amounts.OfBytes(listing.Bytes)}: free some space, or choose another node");
+        }
+    }
+
+    public async Task<ResticResult> RestoreAsync(Func<Stream, CancellationToken, Task> read, CancellationToken ct)
+    {
+        var call = new ResticCall(["dump", "--no-lock", request.Snapshot, $"/{request.FileName}"], read);
+        (await restic.RunAsync(call, ct)).Require();
+        return new ResticResult { Bytes = restic.Meter.BytesDone };
+    }
+
+    /// <summary>restic removes only stale locks: those of dead local processes, and those older than 30 min.</summary>
+    public Task UnlockAsync(CancellationToken ct) => restic.RunAsync(new(["unlock"], DiscardAsync), ct);
+
+    private static string[] Filter(string host, ImmutableArray<string> tags) =>
+        [$"--host={host}", $"--tag={string.Join(',', tags)}"];
+
+    private static Task DiscardAsync(Stream output, CancellationToken ct) => output.CopyToAsync(Stream.Null, ct);
+
+    private static Func<Stream, CancellationToken, Task> Messages(Action<ResticLine> take) => (output, ct) =>
+        ResticRecordStream.ReadLinesAsync(
+            output, line => take(ResticOutput.Parse(line) ?? new ResticLine { Message = line }), ct);
+
+    private static int TagBytesOf(ResticSnapshot snapshot) =>
+        snapshot.Tags.Sum(tag => System.Text.Encoding.UTF8.GetByteCount(tag) + 3);
+
+    private async Task<Version?> VersionAsync(CancellationToken ct)
+    {
+        Version? version = null;
+        await restic.RunAsync(
+            new(["version"], Messages(line => version ??= ResticOutput.VersionOf(line.Message ?? ""))), ct);
+        return version;
+    }
+
+    private async Task RunAsync(string[] arguments, CancellationToken ct) =>
+        (await restic.RunAsync(new(arguments, DiscardAsync), ct)).Require();
+
+    /// <returns>the exit code is 0, or says that the snapshot is incomplete</returns>
+    private async Task<(ResticExit Exit, ResticResult Result)> SaveAsync(
+        string host, string[] source, Func<ResticCall, ResticCall> adapt, CancellationToken ct)
+    {
+        var (meter, summary) = (restic.Meter, new ResticLine());
+        var call = new ResticCall(["backup", "--json", .. Filter(host, request.Tags), .. source], Messages(line =>
+        {
+            if (line.MessageType == "summary")
+                summary = line;
+            else if (line.MessageType == "status")
+                (meter.BytesDone, meter.BytesTotal, meter.Steps) =
+                    (line.BytesDone, line.TotalBytes, line.FilesDone + line.BytesDone);
+        }));
+        var exit = await restic.RunAsync(adapt(call), ct);
+        if (exit.Code != ResticExit.Incomplete)
+            exit.Require();
+        return ResticOutput.IsSnapshotId(summary.SnapshotId)
+            ? (exit, new ResticResult { Snapshot = summary.SnapshotId!, Bytes = summary.TotalBytesProcessed })
+            : throw new ResticException($"restic saved no snapshot. {exit.Message}");
+    }
+
+    private async Task<(ResticExit Exit, ImmutableArray<ResticSnapshot> Snapshots)> SnapshotsAsync(
+        string host, ImmutableArray<string> tags, string idPrefix, CancellationToken ct)
+    {
+        var (snapshots, isValid) = (new PriorityQueue<ResticSnapshot, DateTimeOffset>(), true);
+        var exit = await restic.RunAsync(
+            new(["snapshots", "--json", "--no-lock", .. Filter(host, tags)], ReadAsync), ct);
+        return exit.Code == 0 && !isValid
+            ? throw new ResticException("cannot parse restic's list of snapshots: install version 0.14 or newer")
+            : (exit, [.. snapshots.UnorderedItems.Select(item => item.Element).OrderBy(snapshot => snapshot.Time)]);
+
+        async Task ReadAsync(Stream output, CancellationToken token)
+        {
+            try
+            {
+                var tagBytes = 0;
+                await using var records = new ResticRecordStream(output);
+                await foreach (var line in JsonSerializer.DeserializeAsyncEnumerable(
+                    records, ResticJson.Default.ResticLine, token))
+                {
+                    records.EndRecord();
+                    if (!ResticOutput.IsSnapshotId(line?.Id)
+                        || !line!.Id!.StartsWith(idPrefix, StringComparison.Ordinal))
+                        continue;
+                    var snapshot = ResticOutput.ToSnapshot(line);
+                    snapshots.Enqueue(snapshot, line.Time);
+                    tagBytes += TagBytesOf(snapshot);
+                    while (snapshots.Count > MaxSnapshots || tagBytes > MaxTagBytes)
+                        tagBytes -= TagBytesOf(snapshots.Dequeue());
+                }
+            }
+            catch (JsonException)
+            {
+                isValid = false;
+                await DiscardAsync(output, token);
+            }
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using System.Text;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>
+/// Checks a snapshot before root restores it. Everyone with the repository's password can write any tree. Pure.
+/// </summary>
+internal sealed class SnapshotListing
+{
+    private const int MaxAmbiguousPaths = 1_000_000;
+
+    /// <summary>By the hash of the path: whether it is a plain file or directory.</summary>
+    private readonly Dictionary<ulong, bool> _ambiguous = [];
+
+    private byte[] _previous = [];
+    private string? _root;
+    private bool _isValid = true;
+
+    public long Bytes { get; private set; }
+
+    /// <param name="line">of <c>restic ls --json</c>, which lists a directory before its entries</param>
+    public void Add(ResticLine line)
+    {
+        if (line is not { Path: { } path, Type: { } type })
+        {
+            _isValid &= line.Id is not null;
+            return;
+        }
+        if (_root is null)
+            (_root, _isValid) = (path, _isValid && type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1);
+        else
+            // restic would write through a link or device that has the name of another entry.
+            _isValid = _isValid && path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsNew(path, type);
+        Bytes += type == "file" ? line.Size : 0;
+    }
+
+    /// <returns>the path of the volume's directory in the snapshot</returns>
+    /// <exception cref="ResticException">the snapshot is not one directory with unique names</exception>
+    public string RequireRoot() => _isValid && _root is not null
+        ? _root
+        : throw new ResticException("the snapshot is not a backup of a volume: it must hold exactly one directory, "
+            + "and no path twice");
+
+    /// <summary>restic sorts each directory by bytes, so unique paths ascend if the separator sorts first.</summary>
+    private bool IsNew(string path, string type)
+    {
+        // The listing replaces bytes that are not UTF-8, so different names may look equal, and their order is lost.
+        if (path.Contains('\uFFFD', StringComparison.Ordinal))
+        {
+            var (hash, isPlain) = (StableHash.Of(path), type is "file" or "dir");
+            return _ambiguous.TryAdd(hash, isPlain)
+                ? _ambiguous.Count <= MaxAmbiguousPaths
+                : isPlain && _ambiguous[hash];
+        }
+        var previous = _previous;
+        _previous = Encoding.UTF8.GetBytes(path.Replace('/', '\0'));
+        return previous.AsSpan().SequenceCompareTo(_previous) < 0;
+    }
+}

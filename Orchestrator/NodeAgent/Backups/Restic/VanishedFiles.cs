@@ -1,0 +1,31 @@
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>Tells restic's errors about files that were deleted during a backup from real read errors.</summary>
+/// <param name="directory">the directory that is backed up; restic runs in its parent</param>
+internal sealed class VanishedFiles(string directory, DateTimeOffset startedAt)
+{
+    public bool Explains(ResticLine error)
+    {
+        // The scan only estimates the size.
+        if (error.During == "scan")
+            return true;
+        if (ResticOutput.CauseOf(error) is { } cause)
+            return cause.EndsWith(ResticOutput.NoSuchFile, StringComparison.Ordinal)
+                || cause.EndsWith(ResticOutput.NotDirectory, StringComparison.Ordinal);
+        // Versions before 0.17.1 may omit the cause. They also garble names that are not UTF-8.
+        return error.Item is { } item && item.AsSpan().IndexOfAny('\uFFFD', '\0') < 0
+            && IsGoneOrNew(Path.Combine(Path.GetDirectoryName(directory)!, item));
+    }
+
+    /// <summary>The task may already have created another file with the same name.</summary>
+    private bool IsGoneOrNew(string path)
+    {
+        const uint Times = LibC.STATX_BTIME | LibC.STATX_CTIME;
+        if (LibC.statx(LibC.AT_FDCWD, path, LibC.AT_SYMLINK_NOFOLLOW, Times, out var status) < 0)
+            return Errno.Last is Errno.ENOENT or Errno.ENOTDIR;
+        var created = (status.Mask & LibC.STATX_BTIME) != 0 ? status.Created : status.Changed;
+        return (created.Seconds * 1000) + (created.Nanoseconds / 1_000_000) > startedAt.ToUnixTimeMilliseconds();
+    }
+}

@@ -1,0 +1,74 @@
+using System.IO.Enumeration;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Backups.Restic;
+
+/// <summary>The blocking file operations around a backup or a restore.</summary>
+internal static class VolumeFiles
+{
+    private const long Now = (1 << 30) - 1;
+    private const long Unchanged = (1 << 30) - 2;
+
+    /// <summary>Covers file systems with coarse timestamps.</summary>
+    private static readonly TimeSpan ClockMargin = TimeSpan.FromSeconds(2);
+
+    /// <summary>Flushes the file system. Afterwards, a write to a mapped file updates its timestamp again.</summary>
+    public static void Flush(string directory)
+    {
+        using var handle = LibC.open(directory, LibC.O_CLOEXEC);
+        if (handle.IsInvalid)
+            throw Failure($"cannot open {directory}");
+        if (LibC.syncfs(handle) < 0)
+            throw Failure($"cannot flush {directory}");
+    }
+
+    /// <summary>
+    /// Makes restic read recently modified files again, by updating their ctime. A write through a memory mapping, or
+    /// within one clock tick, may have followed the precopy's read without changing a timestamp.
+    /// </summary>
+    public static void MarkChanged(string directory, DateTimeOffset since, CancellationToken ct)
+    {
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        var recent = new FileSystemEnumerable<string>(directory, (ref entry) => entry.ToFullPath(), options)
+        {
+            ShouldIncludePredicate = (ref entry) =>
+            {
+                ct.ThrowIfCancellationRequested();
+                return !entry.IsDirectory && entry.LastWriteTimeUtc >= since - ClockMargin;
+            },
+        };
+        long[] accessTimeOnly = [0, Now, 0, Unchanged];
+        foreach (var path in recent)
+            if (LibC.utimensat(LibC.AT_FDCWD, path, accessTimeOnly, LibC.AT_SYMLINK_NOFOLLOW) < 0)
+                throw Failure($"cannot mark {path} as changed");
+    }
+
+    /// <summary>A link counts as a file, which ends the search before the link could be followed.</summary>
+    public static bool HasFiles(string directory)
+    {
+        var options = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.None };
+        return new FileSystemEnumerable<bool>(
+            directory, (ref entry) => !entry.IsDirectory || entry.Attributes.HasFlag(FileAttributes.ReparsePoint),
+            options).Contains(true);
+    }
+
+    /// <summary>Replaces an empty directory atomically and durably, so a directory with entries is complete.</summary>
+    public static void Publish(string restored, string directory)
+    {
+        Flush(restored);
+        if (LibC.rename(restored, directory) < 0)
+            throw Failure($"cannot move the restored files to {directory}");
+        Flush(directory);
+    }
+
+    public static void Delete(string directory)
+    {
+        if (Directory.Exists(directory))
+            Directory.Delete(directory, recursive: true);
+    }
+
+    private static IOException Failure(string what) => new($"{what}: {Errno.Message}");
+}

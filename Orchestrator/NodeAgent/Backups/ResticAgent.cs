@@ -1,0 +1,40 @@
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Backups;
+
+/// <summary>Serves restic streams, one at a time for each run.</summary>
+/// <param name="volumes">null if the runtime has no volumes</param>
+internal sealed class ResticAgent(IVolumeRuntime? volumes, string dataDirectory, TimeProvider time)
+{
+    private readonly Dictionary<string, ResticSession> _runs = new(StringComparer.Ordinal);
+    private readonly Lock _gate = new();
+
+    /// <summary>Replaces the daemon's <c>PATH</c> in the search for restic.</summary>
+    public string? SearchPath { get; init; }
+
+    public async Task ServeAsync(ResticStreamRequest request, NodeStream stream, CancellationToken ct)
+    {
+        var home = Path.Combine(dataDirectory, "restic", Namespaces.FromStored(request.Access.Namespace));
+        using var session = new ResticSession(request, stream, volumes, time);
+        ResticSession? earlier = null;
+        lock (_gate)
+            if (request.RunId.Length > 0)
+            {
+                // The stream of a former leader may still be open.
+                _runs.Remove(request.RunId, out earlier);
+                earlier?.Cancel();
+                _runs[request.RunId] = session;
+            }
+        try
+        {
+            await session.RunAsync(earlier?.Completion ?? Task.CompletedTask, home, SearchPath, ct);
+        }
+        finally
+        {
+            lock (_gate)
+                if (_runs.GetValueOrDefault(request.RunId) == session)
+                    _runs.Remove(request.RunId);
+        }
+    }
+}

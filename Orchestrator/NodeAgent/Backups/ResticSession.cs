@@ -1,0 +1,177 @@
+using System.Threading.Channels;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Backups.Restic;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Backups;
+
+/// <summary>One restic stream. The operation is cancelled when the stream ends or the lease expires.</summary>
+internal sealed class ResticSession(
+    ResticStreamRequest request, NodeStream stream, IVolumeRuntime? volumes, TimeProvider time) : IDisposable
+{
+    private readonly CancellationTokenSource _life = new();
+    private readonly SemaphoreSlim _sending = new(1);
+    private readonly Channel<ResticInput> _input = Channel.CreateBounded<ResticInput>(4);
+    private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ResticMeter _meter = new();
+
+    /// <summary>Completes, without an exception, when restic has exited.</summary>
+    public Task Completion => _completed.Task;
+
+    public void Cancel() => _life.CancelSoon();
+
+    /// <param name="earlier">the completion of the run's previous stream</param>
+    public async Task RunAsync(Task earlier, string home, string? searchPath, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, _life.Token);
+        using var working = CancellationTokenSource.CreateLinkedTokenSource(life.Token);
+        var (receiving, reporting) = (ReceiveAsync(life.Token), ReportAsync(working.Token, life.Token));
+        try
+        {
+            await earlier;
+            var result = await ResultAsync(home, searchPath, life.Token);
+            await working.CancelAsync();
+            await reporting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _input.Writer.TryComplete();
+            await SendAsync(new ResticReport { Result = result }, life.Token);
+            // Closing first could discard the result.
+            await receiving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await Task.WhenAll(receiving, reporting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _completed.SetResult();
+        }
+    }
+
+    public void Dispose()
+    {
+        _life.Dispose();
+        _sending.Dispose();
+    }
+
+    private async Task<ResticResult> ResultAsync(string home, string? searchPath, CancellationToken ct)
+    {
+        try
+        {
+            // A check has no limit of its own.
+            var stallLimit = request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.Lease;
+            var process = new ResticProcess(ResticProgram.Find(searchPath), request.Access, home, stallLimit, time);
+            var repository = new ResticRepository(process, request, time);
+            _meter = process.Meter;
+            try
+            {
+                return await ExecuteAsync(repository, ct);
+            }
+            catch (ResticException e) when (e.IsLocked)
+            {
+                await repository.UnlockAsync(ct);
+                return new ResticResult { Error = e.Message, IsLocked = true };
+            }
+        }
+        catch (Exception e) when (e is ResticException or RuntimeException or IOException
+            or UnauthorizedAccessException)
+        {
+            return new ResticResult { Error = e.Message };
+        }
+    }
+
+    private async Task<ResticResult> ExecuteAsync(ResticRepository repository, CancellationToken ct) =>
+        request.Operation switch
+        {
+            ResticOperation.Check => await repository.CheckVersionAsync(ct),
+            ResticOperation.List => await repository.ListAsync(creates: false, ct),
+            ResticOperation.Prepare => await repository.PrepareAsync(ct),
+            ResticOperation.Precopy or ResticOperation.BackUpLive or ResticOperation.BackUpStopped =>
+                await repository.BackUpAsync(await LocateAsync(ct), ct),
+            ResticOperation.BackUpStream => await repository.BackUpAsync(WriteInputAsync, ct),
+            ResticOperation.Prune => await repository.PruneAsync(ct),
+            ResticOperation.RestoreFiles =>
+                await repository.RestoreAsync(await Volumes.CreateVolumeAsync(request.Volume!, ct), ct),
+            ResticOperation.RestoreStream => await repository.RestoreAsync(SendOutputAsync, ct),
+            _ => throw new ResticException("this version of swarmnet does not support the operation: upgrade the node"),
+        };
+
+    private IVolumeRuntime Volumes => volumes ?? throw new ResticException("this node's runtime has no volumes");
+
+    private async Task<string> LocateAsync(CancellationToken ct)
+    {
+        if (request.Operation == ResticOperation.BackUpStopped
+            && await Volumes.FindVolumeUserAsync(request.Volume!, ct) is { } user)
+            throw new ResticException($"container {user} is using the volume: stop it, or use --consistency live");
+        return await Volumes.LocateVolumeAsync(request.Volume!, ct)
+            ?? throw new ResticException(
+                $"the volume is missing: see swarmnet volume ls{Namespaces.Flag(request.Access.Namespace)}");
+    }
+
+    private async Task WriteInputAsync(Stream target, CancellationToken ct)
+    {
+        while (await _input.Reader.ReadAsync(ct) is { IsEnd: false } frame)
+            await target.WriteAsync(frame.Data, ct);
+    }
+
+    private async Task SendOutputAsync(Stream source, CancellationToken ct)
+    {
+        var buffer = new byte[ResticStreamRequest.MaxDataBytes];
+        while (await source.ReadAsync(buffer, ct) is var count and > 0)
+        {
+            _meter.Steps = _meter.BytesDone += count;
+            _meter.IsBlocked = true;
+            await SendAsync(new ResticReport { Data = buffer.AsMemory(0, count), BytesDone = _meter.BytesDone }, ct);
+            _meter.IsBlocked = false;
+        }
+    }
+
+    private async Task ReceiveAsync(CancellationToken ct)
+    {
+        try
+        {
+            while (true)
+            {
+                using var lease = new CancellationTokenSource(ResticStreamRequest.Lease, time);
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Token);
+                if (await FrameStream.ReadFrameAsync<ResticInput>(
+                    stream, ResticStreamRequest.MaxFrameBytes, either.Token) is not { } frame)
+                    return;
+                if ((frame.IsEnd || !frame.Data.IsEmpty) && await _input.Writer.WaitToWriteAsync(ct))
+                    _input.Writer.TryWrite(frame);
+            }
+        }
+        finally
+        {
+            Cancel();
+        }
+    }
+
+    /// <param name="stop">ends the reports between two frames</param>
+    private async Task ReportAsync(CancellationToken stop, CancellationToken ct)
+    {
+        while (true)
+        {
+            await Task.Delay(ResticStreamRequest.HeartbeatInterval, time, stop);
+            try
+            {
+                await SendAsync(new ResticReport { BytesDone = _meter.BytesDone, BytesTotal = _meter.BytesTotal }, ct);
+            }
+            catch (IOException)
+            {
+                Cancel(); // the receiver may be waiting for restic, and would not notice
+                return;
+            }
+        }
+    }
+
+    private async Task SendAsync(ResticReport report, CancellationToken ct)
+    {
+        await _sending.WaitAsync(ct);
+        try
+        {
+            await FrameStream.WriteFrameAsync(stream, report, ct);
+        }
+        finally
+        {
+            _sending.Release();
+        }
+    }
+}

@@ -1,0 +1,164 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.NodeAgent.Sessions;
+
+namespace Orchestrator.NodeAgent.Clustering;
+
+/// <summary>Keeps the node's trusted CAs as the leader instructs, and catches up after a missed CA rotation.</summary>
+/// <param name="replaced">called when the node has another identity</param>
+/// <param name="issuerChanged">called when <see cref="AcceptsIssuerOf"/> may give another result</param>
+internal sealed partial class TrustKeeper(
+    AgentContext agent, ManagerRoster roster, Action replaced, Action issuerChanged)
+{
+    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(30));
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Joining.TrustKeeper");
+    private readonly JoinClient _client = new(agent.Clock);
+    private readonly Signal _instructed = new(agent.Clock);
+    private readonly Signal _suspected = new(agent.Clock);
+    private readonly Lock _replacing = new();
+    private volatile TrustSettings? _wanted;
+    private volatile string _issuer = "";
+    private int _failedCatchUps;
+
+    /// <summary>Takes the settings of a live session. Stored settings may name a CA that is replaced by now.</summary>
+    public void Take(TrustSettings? settings)
+    {
+        _wanted = settings;
+        Volatile.Write(ref _failedCatchUps, 0);
+        _instructed.Set();
+    }
+
+    /// <summary>
+    /// A session failed. A manager that rejects this node's certificate only closes the connection, so during a
+    /// rotation any broken connection is a reason to check.
+    /// </summary>
+    public void SessionFailed(Exception error)
+    {
+        var problem = PeerException.In(error)?.Problem;
+        if (problem == PeerProblem.WrongCluster || (agent.Identity.Current.Roots.Length > 1
+            && error is not SessionException && problem != PeerProblem.Unreachable))
+            _suspected.Set();
+    }
+
+    public bool AcceptsIssuerOf(NodeIdentity identity) =>
+        _issuer is var issuer && (issuer.Length == 0 || issuer == identity.Tls.Issuer);
+
+    /// <summary>Stores and uses the next identity, unless the one that it was derived from is outdated.</summary>
+    /// <exception cref="IOException">it cannot be stored</exception>
+    public bool TryReplace(NodeIdentity from, NodeIdentity next)
+    {
+        lock (_replacing)
+        {
+            if (agent.Identity.Current != from)
+            {
+                next.Dispose();
+                return false;
+            }
+            agent.Options.SaveIdentity(next);
+            agent.Identity.Replace(next);
+        }
+        replaced();
+        return true;
+    }
+
+    /// <summary>Until cancelled.</summary>
+    public async Task FollowAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await _instructed.WaitAsync(ct);
+            if (_wanted is { } wanted && !IsMet(wanted))
+                await Task.Delay(wanted.Spread * agent.Chance.Next(), agent.Clock, ct);
+            for (var failures = 1; !TryFollow(); failures++)
+                await Task.Delay(Retry.Delay(failures, agent.Chance.Next()), agent.Clock, ct);
+        }
+    }
+
+    /// <summary>Until cancelled.</summary>
+    public async Task CatchUpAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await _suspected.WaitAsync(ct);
+            foreach (var manager in roster.Known)
+                if (await TryCatchUpAsync(manager, LogLevel.Warning, ct))
+                    break;
+            var pause = Retry.Delay(Interlocked.Increment(ref _failedCatchUps), agent.Chance.Next());
+            await Task.Delay(pause, agent.Clock, ct);
+        }
+    }
+
+    private bool IsMet(TrustSettings wanted) => agent.Identity.Current is var identity
+        && HasRoots(identity, wanted) && (wanted.Issuer.Length == 0 || wanted.Issuer == identity.Tls.Issuer);
+
+    /// <summary>The issuer of the node's own certificate stays trusted until that certificate is replaced.</summary>
+    private static bool HasRoots(NodeIdentity identity, TrustSettings wanted) =>
+        identity.RootPems.ToHashSet(StringComparer.Ordinal).SetEquals(wanted.Roots.Add(identity.CaPem));
+
+    private bool TryFollow()
+    {
+        var (identity, wanted) = (agent.Identity.Current, _wanted);
+        if (wanted is not null && !IsMet(wanted) && !agent.Options.MayTrust(wanted.Roots))
+            return false;
+        try
+        {
+            if (wanted is not null && !HasRoots(identity, wanted))
+            {
+                if (!TryReplace(identity, identity.With(identity.CertificatePem, wanted.Roots.Add(identity.CaPem))))
+                    return false;
+                LogRootsChanged(agent.Identity.Current.Roots.Length);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            LogNotFollowed(e.Message);
+            return false;
+        }
+        if (_issuer != (wanted?.Issuer ?? ""))
+        {
+            _issuer = wanted?.Issuer ?? "";
+            issuerChanged();
+        }
+        return true;
+    }
+
+    /// <summary>Follows missed CA rotations, if that manager proves them with this node's CA.</summary>
+    /// <param name="refusal">the level at which a refusal is logged</param>
+    public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusal, CancellationToken ct)
+    {
+        var identity = agent.Identity.Current;
+        try
+        {
+            if (CaCatchUp.Apply(identity, await _client.CatchUpAsync(manager, identity, ct)) is not { } next)
+                return false;
+            (_wanted, _issuer) = (null, ""); // they are from before the rotation
+            if (!TryReplace(identity, next))
+                return false;
+            LogCaughtUp(manager);
+            return true;
+        }
+        catch (Exception e) when (e is JoinException or InvalidDataException or IOException
+            or UnauthorizedAccessException)
+        {
+            var isExpected = e is JoinException { Failure: not JoinFailure.WrongToken };
+            LogNotCaughtUp(isExpected ? LogLevel.Debug : refusal, manager, e.Message);
+            return false;
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "CA rotation: the number of trusted CAs is now {Count}")]
+    private partial void LogRootsChanged(int count);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot follow the CA rotation, retrying: {Error}")]
+    private partial void LogNotFollowed(string error);
+
+    [LoggerMessage(Level = LogLevel.Information,
+        Message = "this node missed a CA rotation, and has caught up through the manager at {Manager}")]
+    private partial void LogCaughtUp(string manager);
+
+    [LoggerMessage(Message = "cannot get the cluster's current CA from the manager at {Manager}: {Error}")]
+    private partial void LogNotCaughtUp(LogLevel level, string manager, string error);
+}

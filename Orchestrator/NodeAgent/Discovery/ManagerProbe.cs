@@ -1,0 +1,79 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.NodeAgent.Discovery;
+
+/// <summary>Finds out who is at a discovered <c>ip:port</c>. Each failure is a <see cref="PeerException"/>.</summary>
+internal sealed class ManagerProbe(TimeProvider time)
+{
+    private const int MaxResponseBytes = 4 * 1024;
+
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+
+    /// <summary>Checks for a manager certificate of the token's CA. Sends nothing of the token.</summary>
+    public Task VerifyAsync(string address, JoinToken token, CancellationToken ct) =>
+        LimitedAsync($"the manager at {address} did not respond in time", async limited =>
+        {
+            using var ca = await ClusterCa.FetchAsync(new Uri($"https://{address}"), token, limited);
+            return await IdentifyAsync(address, ClusterConnector.ForJoining(ca, time), limited);
+        }, ct);
+
+    /// <summary>The manager that the handshake proves to be there.</summary>
+    public static async Task<PeerIdentity> IdentifyAsync(
+        string address, ClusterConnector connector, CancellationToken ct)
+    {
+        var (host, port) = AddressList.Split(address);
+        await using var stream = await connector.ConnectAsync(new DnsEndPoint(host, port), ct);
+        return PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2)
+            ?? throw new PeerException(PeerProblem.NotAManager, $"the server at {address} is not a manager");
+    }
+
+    /// <summary>
+    /// The leader's advertised address. Nodes keep this one instead of the discovered address, which may be a TCP
+    /// relay: the managers would take the relay's address for the node's, and send its network traffic there.
+    /// </summary>
+    public Task<string> LeaderAsync(string address, ClusterConnector connector, CancellationToken ct) =>
+        LimitedAsync($"the manager at {address} knows no leader", async limited =>
+        {
+            using var client = new HttpClient(connector.CreateHandler())
+            {
+                DefaultRequestVersion = HttpVersion.Version20,
+                DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+                MaxResponseContentBufferSize = MaxResponseBytes,
+            };
+            var url = new Uri($"https://{address}{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}=0");
+            return RecordSerializer.Deserialize<LeaderNotice>(await client.GetByteArrayAsync(url, limited)).Address;
+        }, ct);
+
+    public static SearchFailure FailureOf(PeerException error) => new(
+        error.Problem switch
+        {
+            PeerProblem.Unreachable => SearchStage.Unreachable,
+            PeerProblem.WrongCluster => SearchStage.OtherCa,
+            PeerProblem.Clock or PeerProblem.OwnCertificateExpired => SearchStage.Verified,
+            PeerProblem.NotAManager or PeerProblem.WrongRole => SearchStage.Untrusted,
+        },
+        error.Message);
+
+    private async Task<T> LimitedAsync<T>(string late, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    {
+        using var timer = new CancellationTokenSource(Limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        try
+        {
+            return await call(either.Token);
+        }
+        catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
+        {
+            throw new PeerException(PeerProblem.Unreachable, late, e);
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException
+            or UriFormatException)
+        {
+            throw PeerException.In(e) ?? new PeerException(PeerProblem.NotAManager, e.Message, e);
+        }
+    }
+}

@@ -1,0 +1,181 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Images;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Engines;
+
+/// <summary>Asks the runtime to describe itself: an engine that is stopped, hangs or restarts marks the node.</summary>
+internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage storage, EngineEvents events)
+{
+    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>How often a runtime that does not answer is asked again.</summary>
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>A disk that is short of space may fill up or recover soon.</summary>
+    private static readonly TimeSpan ShortDiskInterval = TimeSpan.FromSeconds(5);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.EngineMonitor");
+    private readonly Signal _suspected = new(agent.Clock);
+    private readonly Lock _gate = new();
+    private volatile VolumeRemovalResult[] _removals = [];
+    private volatile string _memoryPressure = "";
+    private bool _hasAsked;
+    private long? _unavailableSince;
+    private NodeDescription _current = WithHost(
+        new NodeDescription { Runtime = agent.Runtime.Kind, RuntimeError = "the runtime has not responded yet" },
+        agent);
+
+    public NodeDescription Current => Volatile.Read(ref _current);
+
+    /// <summary>A call to the runtime timed out, or the description is outdated: refresh it now.</summary>
+    public void Suspect()
+    {
+        if (Current.RuntimeError.Length == 0)
+            _suspected.Set();
+    }
+
+    /// <summary>What the node says of its networks is another thing now.</summary>
+    public void TakeNetworking() => TryReplace();
+
+    /// <summary>The node's pushed images have changed.</summary>
+    public void TakeImages() => TryReplace();
+
+    /// <param name="reason">empty without pressure</param>
+    public void TakeMemoryPressure(string reason)
+    {
+        _memoryPressure = reason;
+        TryReplace();
+    }
+
+    /// <summary>The results go out with the next inventory, which no longer lists the removed volumes.</summary>
+    public void ReportRemovals(VolumeRemovalResult[] results)
+    {
+        _removals = results;
+        Suspect();
+    }
+
+    /// <summary>Asks once; the answer, or why there is none, is <see cref="Current"/>.</summary>
+    public async Task AskAsync(TimeSpan limit, CancellationToken ct)
+    {
+        var before = Current;
+        var after = await DescribeAsync(before, limit, ct);
+        MeasureDisks();
+        var isFirst = !_hasAsked;
+        _hasAsked = true;
+        if (!TryReplace(after))
+            return;
+        if (after.RuntimeError.Length > 0)
+            LogLost(after.RuntimeError);
+        else if (before.RuntimeError.Length > 0)
+            LogAnswers(after.EngineVersion);
+        if (!isFirst && after.RuntimeError.Length == 0 && before.RuntimeError.Length > 0)
+            events.Recovered();
+    }
+
+    /// <returns>false when it says the same as before</returns>
+    private bool TryReplace(NodeDescription? told = null)
+    {
+        lock (_gate)
+        {
+            var next = storage.AddTo(told ?? _current).WithMemoryPressure(_memoryPressure)
+                with { Networking = agent.Network.Description };
+            if (Canonical.Same(_current, next))
+                return false;
+            Volatile.Write(ref _current, next);
+        }
+        events.Changed();
+        return true;
+    }
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            var pause = Current.RuntimeError.Length > 0 ? RetryInterval
+                : storage.Disks.Current is { Pressure.Length: > 0 } or { Full.Length: > 0 } ? ShortDiskInterval
+                : agent.Options.DescribeInterval;
+            await _suspected.WaitAsync(pause, ct);
+            await AskAsync(AnswerLimit, ct);
+        }
+    }
+
+    private void MeasureDisks()
+    {
+        var full = storage.Disks.Measure().Full;
+        var wasFull = Current.EngineLabels.ContainsKey(LabelNames.DiskFull);
+        if (full.Length > 0 && !wasFull)
+            LogDiskFull(full);
+        else if (full.Length == 0 && wasFull)
+            LogDiskRecovered();
+    }
+
+    private async Task<NodeDescription> DescribeAsync(NodeDescription before, TimeSpan limit, CancellationToken ct)
+    {
+        try
+        {
+            var removals = _removals;
+            var told = await Timed.RunAsync(agent.Runtime.DescribeAsync, limit, agent.Clock, ct);
+            _unavailableSince = null;
+            if (removals.Length > 0)
+                told = told with { Volumes = (told.Volumes ?? new()) with { Removals = [.. removals] } };
+            if (agent.Options.FormerNodeIds is { IsEmpty: false } former)
+                told = told with { Volumes = (told.Volumes ?? new()) with { FormerNodeIds = former } };
+            return WithHost(told, agent) with { Resources = WithGeneric(told.Resources, agent.Options) };
+        }
+        catch (RuntimeException e)
+        {
+            _unavailableSince ??= agent.Clock.GetTimestamp();
+            events.Unavailable(new EngineOutage(
+                agent.Clock.GetElapsedTime(_unavailableSince.Value), e.InnerException is HttpRequestException));
+            return before with { RuntimeError = e.Message };
+        }
+    }
+
+    private static NodeDescription WithHost(NodeDescription told, AgentContext agent) => told with
+    {
+        Hostname = agent.Options.Hostname,
+        EngineLabels = told.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
+        DaemonVersion = agent.Options.DaemonVersion,
+        Reserved = agent.Options.Reserved,
+        Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
+            | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers | AgentAbilities.Plugins
+            | AgentAbilities.CaRotation | AgentAbilities.UsageReports | AgentAbilities.SecretDrivers
+            | AgentAbilities.DataSafety
+            | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
+            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
+    };
+
+    private static NodeResources WithGeneric(NodeResources told, AgentOptions options) =>
+        told with { Generic = [.. told.Generic.Union(options.GenericResources)] };
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime currently cannot start tasks: {Error}")]
+    private partial void LogLost(string error);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "the disk is full, so this node takes no new tasks: {Reason}")]
+    private partial void LogDiskFull(string reason);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "the disk has free space again")]
+    private partial void LogDiskRecovered();
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "the runtime is available, version {Version}")]
+    private partial void LogAnswers(string version);
+}
+
+/// <summary>Whom the monitor tells.</summary>
+internal sealed record EngineEvents
+{
+    /// <summary>The description is another one.</summary>
+    public required Action Changed { get; init; }
+
+    /// <summary>The runtime answers again, after it did not.</summary>
+    public required Action Recovered { get; init; }
+
+    /// <summary>Called after each request that the runtime failed to answer.</summary>
+    public required Action<EngineOutage> Unavailable { get; init; }
+}

@@ -1,0 +1,71 @@
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Engines;
+
+/// <summary>
+/// What becomes of a task while its engine does not respond. A task whose processes live is left alone (live-restore,
+/// or a hung engine). The others end, so that the managers replace them elsewhere.
+/// </summary>
+/// <param name="Duration">since the engine first failed to respond</param>
+/// <param name="IsStopped">connections fail; otherwise the engine hangs, and may yet execute a request</param>
+internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
+{
+    /// <summary>An engine that only restarts is back by then, and knows the exit codes.</summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
+
+    private const string Ended = "the container ended while the engine was unavailable";
+
+    /// <param name="isDead">the task's main container has no process</param>
+    /// <param name="membersLive">an init container or sidecar has one</param>
+    /// <returns>null when the status stays as it is</returns>
+    public TaskStatus? StatusOf(TaskRecord task, bool isDead, DateTimeOffset now, bool membersLive = false)
+    {
+        var status = task.Status;
+        if (status.State.IsTerminal() || (!isDead && (task.ContainerId.Length > 0 || status.State > TaskState.Ready)))
+            return null;
+        // An error takes the task out of the load balancer at once.
+        if (Duration < Grace || membersLive)
+            return status.Serves ? status with { Error = Ended, Timestamp = now } : null;
+        var hasRun = task.Started || status.State == TaskState.Running;
+        if (!hasRun && !IsStopped && status.State == TaskState.Starting && MustRunAlone(task.Assignment))
+            return null;
+        var ended = TaskEnd.OnRequest(null, now) with
+        {
+            Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
+            Containers =
+            [
+                .. status.Containers.Select(member => member.State == PodContainerState.Running
+                    ? member with { State = PodContainerState.Exited, IsReady = false }
+                    : member),
+            ],
+        };
+        if (task.Pod?.Ending is { } ending)
+            return ending with
+            {
+                Timestamp = now, Container = ending.Container ?? ended.Container, Containers = ended.Containers,
+            };
+        if (task.Assignment.Desired >= TaskState.Shutdown)
+            return ended;
+        return hasRun
+            ? ended with { State = TaskState.Failed, Message = "failed", Error = Ended }
+            : ended with { State = TaskState.Orphaned, Message = "not started", Error = "the engine is unavailable" };
+    }
+
+    public void Apply(IEngineRuntime engine, RunnerTable runners, DateTimeOffset now)
+    {
+        var open = runners.All().Select(runner => (Runner: runner, runner.View.Task))
+            .Where(each => !each.Task.Status.State.IsTerminal()).ToArray();
+        var dead = engine.FindDead(
+            open.SelectMany(each => each.Task.MemberIds().Append(each.Task.ContainerId)).Where(id => id.Length > 0));
+        foreach (var (runner, task) in open)
+            if (StatusOf(task, dead.Contains(task.ContainerId), now, !task.MemberIds().All(dead.Contains))
+                is { } status)
+                runner.Report(task, status);
+    }
+
+    private static bool MustRunAlone(Assignment task) =>
+        ServiceOptions.Exclusive.Read(task.ServiceLabels)
+        || WritableMounts.NeedSingleWriter(task.Template, null);
+}

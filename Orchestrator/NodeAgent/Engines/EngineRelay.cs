@@ -1,0 +1,68 @@
+using System.Net.Sockets;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+
+namespace Orchestrator.NodeAgent.Engines;
+
+/// <summary>Connects a stream to the engine's socket, and passes on half-close in both directions.</summary>
+internal static class EngineRelay
+{
+    public static async Task RunAsync(EngineClient client, NodeStream stream, CancellationToken ct)
+    {
+        NetworkStream engine;
+        try
+        {
+            engine = await client.ConnectAsync(ct);
+        }
+        catch (RuntimeException)
+        {
+            return; // the manager reports an empty response as an engine that is not running
+        }
+        await using (engine)
+        {
+            using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            var input = ForwardInputAsync(stream, engine, life);
+            try
+            {
+                await ForwardOutputAsync(engine, stream, life.Token);
+                await input;
+            }
+            finally
+            {
+                await life.CancelAsync();
+                await input.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private static async Task ForwardOutputAsync(NetworkStream engine, NodeStream stream, CancellationToken ct)
+    {
+        try
+        {
+            await StreamCopy.CopyAsync(engine, stream, ct);
+        }
+        catch (IOException e)
+            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
+        {
+            // The engine closed without reading all input. Its output is complete.
+        }
+        await stream.CompleteWritesAsync(ct);
+    }
+
+    /// <summary>Ends the relay when the manager closes the stream, which a silent engine would not notice.</summary>
+    private static async Task ForwardInputAsync(NodeStream stream, NetworkStream engine, CancellationTokenSource life)
+    {
+        try
+        {
+            await StreamCopy.CopyAsync(stream, engine, life.Token);
+            engine.Socket.Shutdown(SocketShutdown.Send);
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            // If only the engine has stopped reading, its response must still reach the manager.
+        }
+        await stream.WaitForCloseAsync(life.Token);
+        life.CancelSoon();
+    }
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Core.Security;
+using Orchestrator.NodeAgent.Clustering;
+
+namespace Orchestrator.NodeAgent.Engines;
+
+/// <summary>Requests from the leader what a worker's Docker routes need to know.</summary>
+internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimeProvider clock)
+{
+    /// <returns>null if the request removes something and no leader responds</returns>
+    public async Task<EngineUse?> ReadAsync(EngineUseRequest request, CancellationToken ct)
+    {
+        if (!agent.HasSession || agent.Managers is not [var leader, ..])
+            return WithoutManagers(request);
+        try
+        {
+            return await new JoinClient(clock).ReadEngineUseAsync(leader, identity, request, ct);
+        }
+        catch (JoinException)
+        {
+            return WithoutManagers(request); // also under an older leader, which lacks the route
+        }
+    }
+
+    private EngineUse? WithoutManagers(EngineUseRequest request) => request.Removes ? null : new EngineUse
+    {
+        Mounts = [.. request.MountedVolumes.Select(name => ResolvedVolume.From(agent.Description.Volumes, name))],
+    };
+}

@@ -1,0 +1,61 @@
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>Receives from a node's proxies the services that need a task, and keeps them for the session.</summary>
+/// <param name="changed">called when there is something to <see cref="Take"/></param>
+internal sealed class DemandWatch(ProxyControl control, TimeProvider time, Action changed)
+{
+    /// <summary>Longer than the time after which a proxy repeats its demand.</summary>
+    private static readonly TimeSpan Recent = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<int, Task> _watches = [];
+    private readonly HashSet<ServiceId> _services = [];
+    private long? _receivedAt;
+
+    /// <summary>A proxy probably holds requests.</summary>
+    public bool IsUrgent
+    {
+        get
+        {
+            lock (_gate)
+                return _receivedAt is { } at && time.GetElapsedTime(at) < Recent;
+        }
+    }
+
+    /// <summary>Connects to those of the proxies that have no connection. For one caller.</summary>
+    /// <param name="ct">ends the connections</param>
+    public async Task FollowAsync(ImmutableArray<int> proxies, CancellationToken ct)
+    {
+        foreach (var (pid, ended) in _watches.Where(watch => watch.Value.IsCompleted).ToArray())
+        {
+            _watches.Remove(pid);
+            await ended;
+        }
+        foreach (var pid in proxies.Where(pid => !_watches.ContainsKey(pid)))
+            _watches[pid] = control.WatchDemandAsync(pid, Add, ct);
+    }
+
+    /// <summary>Completes when all connections have ended.</summary>
+    public Task EndAsync() => Task.WhenAll(_watches.Values);
+
+    /// <returns>the services that were reported since the last call</returns>
+    public ImmutableArray<ServiceId> Take()
+    {
+        lock (_gate)
+        {
+            ImmutableArray<ServiceId> services = _services.Count == 0 ? [] : [.. _services];
+            _services.Clear();
+            return services;
+        }
+    }
+
+    private void Add(ImmutableArray<ServiceId> services)
+    {
+        lock (_gate)
+        {
+            _services.UnionWith(services);
+            _receivedAt = time.GetTimestamp();
+        }
+        changed();
+    }
+}

@@ -1,0 +1,113 @@
+using System.Globalization;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>On which TCP ports somebody takes connections in the network namespace of a process.</summary>
+internal static class ListeningPorts
+{
+    /// <summary>State of a socket, as the kernel writes it.</summary>
+    private const string Listening = "0A";
+    private const string Established = "01";
+    private const string Opening = "03";
+
+    /// <summary>Bytes to send and to read; of a socket that listens, connections that nobody has taken.</summary>
+    private const string Empty = "00000000:00000000";
+    private const string OnlyFinToSend = "00000001:";
+    private const string Ipv4Mapped = "0000000000000000FFFF0000";
+
+    /// <summary>
+    /// FIN_WAIT1, LAST_ACK and CLOSING: the program has closed the socket, but the kernel has yet to deliver the rest
+    /// of the response. It cannot do that once the task's interface is removed.
+    /// </summary>
+    private static readonly ImmutableArray<string> Closing = ["04", "09", "0B"];
+
+    /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
+    private static readonly ImmutableArray<string> Open = [Established, Opening, "08", .. Closing];
+
+    /// <summary>Ends of addresses that only the namespace itself reaches: 127.x.x.x and ::1, bytes turned.</summary>
+    private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
+
+    /// <returns>false also when the process is gone; true when this daemon may not look</returns>
+    public static bool Has(int pid, IEnumerable<uint> ports, bool oneIsEnough)
+    {
+        if (TableOf(pid) is not { } table)
+            return true;
+        var listening = In(table).ToHashSet();
+        return oneIsEnough ? ports.Any(listening.Contains) : ports.All(listening.Contains);
+    }
+
+    /// <returns>nothing if the process is gone, or if this daemon may not look</returns>
+    public static IEnumerable<uint> Of(int pid) => In(TableOf(pid) ?? []);
+
+    /// <summary>Others have connections to what listens there.</summary>
+    /// <param name="onlyUnserved">
+    /// count those alone that the program has not taken yet, or whose bytes are still on the way to it or from it
+    /// </param>
+    public static bool AreInUse(int pid, bool onlyUnserved) =>
+        TableOf(pid) is { } table && AreInUse(table, onlyUnserved);
+
+    /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
+    public static bool AreInUse(IReadOnlyCollection<string> table, bool onlyUnserved)
+    {
+        var connections = onlyUnserved ? PortsOf(table, IsUnserved) : PortsOf(table, (state, _) => IsOpen(state));
+        return connections.Any(In(table).ToHashSet().Contains);
+    }
+
+    /// <summary>
+    /// A node's proxy has a connection to the process. Proxies close their idle connections to a task before the task
+    /// is stopped, so this is a request in flight.
+    /// </summary>
+    public static bool HaveProxiedRequests(int pid) => TableOf(pid) is { } table && HaveProxiedRequests(table);
+
+    /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
+    public static bool HaveProxiedRequests(IReadOnlyCollection<string> table) =>
+        PortsOf(table.Where(IsFromProxy), (state, queues) => state == Established || IsUnserved(state, queues))
+            .Any(In(table).ToHashSet().Contains);
+
+    /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
+    public static IEnumerable<uint> In(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);
+
+    /// <summary>The peer is in 169.254.0.0/18, which the kernel writes with its bytes reversed.</summary>
+    private static bool IsFromProxy(string line) =>
+        line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, var remote, ..]
+        && remote.Split(':')[0].Replace(Ipv4Mapped, "", StringComparison.Ordinal)
+            is [_, _, >= '0' and <= '3', _, 'F', 'E', 'A', '9'];
+
+    private static bool IsOpen(string state) => Open.Contains(state);
+
+    /// <summary>A lone FIN does not count: clients that have vanished are common, and never acknowledge it.</summary>
+    private static bool IsUnserved(string state, string queues) => Closing.Contains(state)
+        ? !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal)
+        : state == Opening || (queues != Empty && (state == Listening || IsOpen(state)));
+
+    /// <param name="isIn">by state and queues</param>
+    private static IEnumerable<uint> PortsOf(IEnumerable<string> table, Func<string, string, bool> isIn)
+    {
+        foreach (var line in table)
+            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, var local, _, var state, var queues, ..]
+                && isIn(state, queues)
+                && local.Split(':') is [var address, var port] && !Loopback.Any(address.EndsWith))
+                yield return uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+    }
+
+    /// <returns>empty when the process is gone; null when this daemon may not look</returns>
+    private static List<string>? TableOf(int pid)
+    {
+        try
+        {
+            var lines = new List<string>();
+            foreach (var table in new[] { "tcp", "tcp6" })
+                if ($"/proc/{pid}/net/{table}" is var path && File.Exists(path))
+                    lines.AddRange(File.ReadLines(path));
+            return lines;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return null;
+        }
+        catch (IOException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,124 @@
+using MessagePack;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>Reads the ports on which a running container listens.</summary>
+public sealed record ScanPorts(ContainerObservation Container, DateTimeOffset At) : Step.Call;
+
+/// <summary>The progress of a task's port detection, from the first scan that found a port.</summary>
+[MessagePackObject]
+public sealed record PortScan
+{
+    [Key(0)] public ImmutableArray<int> Listening { get; init; } = [];
+
+    /// <summary>When <see cref="Listening"/> last changed; null once it has settled.</summary>
+    [Key(1)] public DateTimeOffset? ChangedAt { get; init; }
+
+    /// <summary>Null after the last scan.</summary>
+    [Key(2)] public DateTimeOffset? WatchUntil { get; init; }
+}
+
+/// <summary>Finds the ports on which the task of a service with a domain listens. Pure.</summary>
+internal static class PortDetector
+{
+    /// <summary>Programs open their ports one after the other, so a set counts only after this time.</summary>
+    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(2);
+
+    /// <summary>From the first open port. A later port, such as a debugger's, changes nothing.</summary>
+    private static readonly TimeSpan Watch = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a task that replaces no other one waits for its port before it counts as running.</summary>
+    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+
+    public static bool IsActive(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
+        && (task.Scan is null ? task.Status.Detected is not { Listening.IsEmpty: false } : !IsFinal(task.Scan));
+
+    /// <summary>The ports that receive requests from the proxy, as far as they are known before the task listens.
+    /// </summary>
+    public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running) =>
+        task.Assignment.HttpPorts
+            .Append(task.Assignment.PortDetection != PortDetection.Observed && IsActive(task)
+                ? ExposedPort(running)
+                : 0)
+            .Where(port => port > 0).Select(port => (uint)port);
+
+    /// <summary>Adds the detected ports to the status of a running container, and delays its running state.</summary>
+    public static TaskStatus Apply(TaskRecord task, ContainerObservation running, TaskStatus status, DateTimeOffset now)
+    {
+        var (known, mode) = (task.Status, task.Assignment.PortDetection);
+        if (mode == PortDetection.None)
+            return status with { Detected = known.Detected };
+        var exposed = known.Detected?.Exposed ?? ExposedPort(running);
+        var listening = task.Scan is { ChangedAt: null } scan ? scan.Listening : known.Detected?.Listening ?? [];
+        status = status with
+        {
+            Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
+        };
+        var isAwaited = exposed == 0 && mode != PortDetection.Observed && (mode == PortDetection.Required
+            ? listening.Length != 1
+            : listening.IsEmpty && AgeOf(task, running, now) is var age && age >= TimeSpan.Zero && age < StartLimit);
+        return !isAwaited || status.State != TaskState.Running || known.State >= TaskState.Running
+            ? status
+            : status with
+            {
+                State = TaskState.Starting,
+                Timestamp = known.Timestamp,
+                Message = "waiting for the task to listen on one port for its domains",
+                Error = listening.IsEmpty ? status.Error : DetectedPorts.Ambiguity(listening),
+            };
+    }
+
+    /// <returns>null if no further scan is needed</returns>
+    public static Step? Next(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    {
+        if (!IsActive(task) || seen.Container.Pid == 0)
+            return null;
+        var pause = task.Scan switch
+        {
+            null => TimeSpan.FromTicks(
+                Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, ShortestPause.Ticks, LongestPause.Ticks)),
+            { ChangedAt: null } => LongestPause,
+            _ => Settle,
+        };
+        return seen.ProbedAt is { } last && last <= now && now < last + pause
+            ? new Step.Wait(last + pause) { IsWatching = true }
+            : new ScanPorts(seen.Container, now);
+    }
+
+    public static TaskAndContainer After(TaskAndContainer view, ScanPorts call, IEnumerable<uint> ports)
+    {
+        ImmutableArray<int> listening =
+            [.. ports.Select(port => (int)port).Distinct().Order().Take(DetectedPorts.MaxListening)];
+        var (before, at) = (view.Task.Scan, call.At);
+        var scan = before switch
+        {
+            null => listening.IsEmpty ? null : new() { Listening = listening, ChangedAt = at, WatchUntil = at + Watch },
+            // A program that restarts its server has no port for a moment.
+            _ when !listening.IsEmpty && !listening.SequenceEqual(before.Listening) =>
+                before with { Listening = listening, ChangedAt = at },
+            { ChangedAt: { } changed } when changed <= at && at < changed + Settle => before,
+            _ => before with { ChangedAt = null },
+        };
+        if (at >= scan?.WatchUntil)
+            scan = scan with { ChangedAt = null, WatchUntil = null };
+        return new TaskAndContainer(
+            scan == before ? view.Task : view.Task with { Scan = scan },
+            view.Seen is ContainerFinding.Seen seen ? seen with { ProbedAt = at } : view.Seen);
+    }
+
+    private static bool IsFinal(PortScan scan) => scan.WatchUntil is null;
+
+    private static TimeSpan AgeOf(TaskRecord task, ContainerObservation running, DateTimeOffset now) =>
+        now - (running.StartedAt ?? task.Status.Timestamp);
+
+    private static int ExposedPort(ContainerObservation container) =>
+        container.Exposed is [var only] ? (int)only
+        : container.Exposed.Contains(GatewayRules.HttpPort) ? (int)GatewayRules.HttpPort
+        : 0;
+}

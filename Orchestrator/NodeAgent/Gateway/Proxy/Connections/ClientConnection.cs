@@ -1,0 +1,26 @@
+using System.Net;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+
+/// <summary>What the requests of a connection share. Kestrel passes it to them as a feature.</summary>
+internal sealed class ClientConnection(ListenerKind kind, RemoteClient peer)
+{
+    public ListenerKind Kind => kind;
+
+    /// <summary>The remote address, or the one in the PROXY protocol header.</summary>
+    public RemoteClient Peer { get; set; } = peer;
+
+    /// <summary>In the mesh, the virtual address and port that the caller dialled.</summary>
+    public IPEndPoint? Destination { get; init; }
+
+    /// <summary>Runs once, when the first request has arrived or the connection has closed.</summary>
+    public Action? OnPendingEnd { get; set; }
+
+    public void EndPending()
+    {
+        if (OnPendingEnd is not { } action)
+            return;
+        OnPendingEnd = null;
+        action();
+    }
+}

@@ -1,0 +1,72 @@
+using System.Net.Sockets;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>The socket on which the daemon sends configurations and reads counters, one request at a time.</summary>
+internal sealed class ControlSocket : IDisposable
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+
+    public ControlSocket(string path)
+    {
+        // Clients delete a socket that refuses connections, so it gets its name only when it listens.
+        var temporary = Path.ChangeExtension(path, "new");
+        File.Delete(temporary);
+        _socket.Bind(new UnixDomainSocketEndPoint(temporary));
+        File.SetUnixFileMode(temporary, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        _socket.Listen();
+        File.Move(temporary, path, overwrite: true);
+    }
+
+    /// <summary>Takes over the connections that watch demand.</summary>
+    public DemandFeed? Demand { get; set; }
+
+    /// <summary>Completes when cancelled.</summary>
+    public async Task RunAsync(Func<ProxyRequest, ProxyReport> respond, TimeProvider time, CancellationToken ct)
+    {
+        while (!ct.IsCancellationRequested)
+            try
+            {
+                await ServeAsync(new NetworkStream(await _socket.AcceptAsync(ct), ownsSocket: true), respond, time);
+            }
+            catch (SocketException)
+            {
+                await Task.Delay(AcceptRetryDelay, time, CancellationToken.None); // out of file descriptors
+            }
+            catch (Exception e) when (e is IOException or InvalidDataException or OperationCanceledException)
+            {
+                // The daemon has exited, and sends its configuration again when it restarts.
+            }
+    }
+
+    public void Dispose() => _socket.Dispose();
+
+    private async Task ServeAsync(NetworkStream stream, Func<ProxyRequest, ProxyReport> respond, TimeProvider time)
+    {
+        var isKept = false;
+        try
+        {
+            using var limit = new CancellationTokenSource(Limit, time);
+            var request = await FrameStream.ReadFrameAsync<ProxyRequest>(stream, ProxyFiles.MaxFrameBytes, limit.Token);
+
+            // Socket completions run on the threads that poll all sockets, which a large table would stall.
+            await Task.Yield();
+            if (request is { WatchesDemand: true } && Demand is { } feed)
+            {
+                await feed.ReplaceAsync(stream);
+                isKept = true;
+            }
+            else if (request is not null)
+                await FrameStream.WriteFrameAsync(stream, respond(request), limit.Token);
+        }
+        finally
+        {
+            if (!isKept)
+                await stream.DisposeAsync();
+        }
+    }
+}

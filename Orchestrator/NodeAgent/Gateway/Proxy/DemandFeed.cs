@@ -1,0 +1,50 @@
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>Pushes the services that need a task to the daemon, on a control connection that stays open.</summary>
+internal sealed class DemandFeed(HeldRequests held, TimeProvider time) : IAsyncDisposable
+{
+    /// <summary>Between two reports, because clients determine how often there is something to report.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
+
+    private CancellationTokenSource _stop = new();
+    private Task _sending = Task.CompletedTask;
+
+    /// <summary>Takes ownership of the stream, and closes the previous one, whose daemon has exited.</summary>
+    public async Task ReplaceAsync(Stream stream)
+    {
+        await DisposeAsync();
+        _stop = new CancellationTokenSource();
+        _sending = SendAsync(stream, _stop.Token);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _sending;
+        _stop.Dispose();
+    }
+
+    private async Task SendAsync(Stream stream, CancellationToken ct)
+    {
+        try
+        {
+            while (true)
+            {
+                var report = new ProxyReport { Demand = await held.NextDemandAsync(ct) };
+                await FrameStream.WriteFrameAsync(stream, report, ct);
+                await Task.Delay(Pause, time, ct);
+            }
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The next daemon connects again.
+        }
+        finally
+        {
+            await stream.DisposeAsync();
+        }
+    }
+}

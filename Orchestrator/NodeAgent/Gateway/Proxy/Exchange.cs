@@ -1,0 +1,156 @@
+using System.Net;
+using System.Text;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>One request and its outcome. The instance is reused for the next request of its connection.</summary>
+internal sealed class Exchange
+{
+    private readonly DefaultHttpContext _http = new();
+    private long _began;
+    private long _responded;
+
+    public Exchange(ClientConnection connection, ProxyLimits limits, TimeProvider time)
+    {
+        (Connection, Time, Client) = (connection, time, connection.Peer);
+        Attempt = new ForwardAttempt(this, limits);
+    }
+
+    public ClientConnection Connection { get; }
+
+    public TimeProvider Time { get; }
+
+    public HttpContext Http => _http;
+
+    public ForwardAttempt Attempt { get; }
+
+    /// <summary>The path and query as the client sent them.</summary>
+    public string Target { get; set; } = "";
+
+    /// <summary><see cref="Target"/> without a stripped prefix.</summary>
+    public string ForwardedTarget { get; set; } = "";
+
+    /// <summary>The peer, or the client that a trusted proxy names.</summary>
+    public RemoteClient Client { get; set; }
+
+    public bool IsFromTrustedProxy { get; set; }
+
+    /// <summary>The client uses HTTPS, to this proxy or to a trusted one before it.</summary>
+    public bool IsHttps { get; set; }
+
+    /// <summary>Null if the request matches no service.</summary>
+    public Upstream? Upstream { get; set; }
+
+    /// <summary>Null in the mesh.</summary>
+    public GatewayRoute? Route { get; set; }
+
+    /// <summary>Null in the gateway, and for a container that is not a task.</summary>
+    public ProxyCaller? Caller { get; set; }
+
+    /// <summary>Null unless the caller dialled a service name.</summary>
+    public MeshAlias? Alias { get; set; }
+
+    /// <summary>The name that basic authentication has verified.</summary>
+    public string? User { get; set; }
+
+    /// <summary>0 for the inferred port of each task.</summary>
+    public int Port => Route?.Spec.Port ?? Alias?.TargetPort ?? Connection.Destination!.Port;
+
+    public string CallerId => Route is not null
+        ? RequestCounters.GatewayCaller
+        : Caller?.Service.Value ?? RequestCounters.UnknownCaller;
+
+    /// <summary>The task of the last attempt.</summary>
+    public Backend? Backend { get; set; }
+
+    /// <summary>Null unless the request has had to wait for a task.</summary>
+    public RequestHold? Hold { get; set; }
+
+    public int Attempts { get; set; }
+
+    public int Status { get; private set; }
+
+    /// <summary>Why the request failed, if the status of a task's response does not show it.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>A response that began well ended in a server error.</summary>
+    public bool HasFailedLate { get; private set; }
+
+    public bool IsLimited { get; private set; }
+
+    /// <summary>The time to the response headers.</summary>
+    public TimeSpan Latency => Time.GetElapsedTime(_began, _responded);
+
+    public TimeSpan Duration => Time.GetElapsedTime(_began);
+
+    public long BeganAt => _began;
+
+    public void Begin(IFeatureCollection features)
+    {
+        _http.Initialize(features);
+        _began = Time.GetTimestamp();
+        Client = Connection.Peer;
+        IsHttps = Connection.Kind == ListenerKind.Https;
+    }
+
+    public void End()
+    {
+        _http.Uninitialize();
+        Target = ForwardedTarget = "";
+        Hold = null;
+        (Upstream, Route, Caller, Alias, Backend, User, Error) = (null, null, null, null, null, null, null);
+        (Attempts, Status, IsFromTrustedProxy, HasFailedLate, IsLimited) = (0, 0, false, false, false);
+    }
+
+    /// <summary>Announces the end of the connection: by <c>Connection: close</c>, or by a GOAWAY frame.</summary>
+    public void CloseAfterResponse() =>
+        _http.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
+
+    /// <summary>Records the response's status, and adds the route's headers.</summary>
+    public void Respond(int status)
+    {
+        (Status, _responded) = (status, Time.GetTimestamp());
+        Hold?.Release();
+        if (Route is null)
+            return;
+        foreach (var header in Route.Policy.ResponseHeaders)
+            if (header.Value.Length == 0)
+                _http.Response.Headers.Remove(header.Name);
+            else
+                _http.Response.Headers[header.Name] = header.Value;
+    }
+
+    /// <param name="status">recorded only if no response has begun</param>
+    public void Fail(int status, string error)
+    {
+        Error = error;
+        if (Status == 0)
+            (Status, _responded) = (status, Time.GetTimestamp());
+        else
+            HasFailedLate = true;
+    }
+
+    public async Task ReplyAsync(LocalReply reply)
+    {
+        var response = _http.Response;
+        response.Clear();
+        response.StatusCode = reply.Status;
+        var isError = reply.Status >= (int)HttpStatusCode.BadRequest;
+        var body = Encoding.ASCII.GetBytes(isError ? $"{reply.Text}\n" : reply.Text);
+        response.ContentLength = body.Length;
+        response.ContentType = "text/plain";
+        if (reply.Header is var (name, value))
+            response.Headers[name] = value;
+        if (reply.Closes && !HttpProtocol.IsHttp2(_http.Request.Protocol))
+            response.Headers.Connection = "close";
+        (Error, IsLimited) = (isError ? reply.Text : null, reply.IsLimit);
+        Respond(reply.Status);
+        await response.Body.WriteAsync(body);
+    }
+}

@@ -1,0 +1,76 @@
+using System.Net.Http.Headers;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>The headers that tell a task who sent a request. A client cannot forge them.</summary>
+internal static class ForwardingHeaders
+{
+    public const string For = "X-Forwarded-For";
+    public const string Proto = "X-Forwarded-Proto";
+
+    private const string Host = "X-Forwarded-Host";
+    private const string Prefix = "X-Forwarded-Prefix";
+    private const string User = "X-Forwarded-User";
+    private const string RealIp = "X-Real-IP";
+    private const string Caller = "X-Swarmnet-Caller";
+    private const string CallerAddress = "X-Swarmnet-Caller-Address";
+
+    /// <summary>Removes the headers that the sender may not set. Called once, before the first attempt.</summary>
+    public static void RemoveForged(Exchange exchange)
+    {
+        // A caller in the mesh may be a reverse proxy itself.
+        var isTrusted = exchange.IsFromTrustedProxy || exchange.Route is null;
+        var headers = exchange.Http.Request.Headers;
+        List<string>? forged = null;
+        foreach (var (name, _) in headers)
+            if (name is ['x' or 'X' or 'f' or 'F' or 'p' or 'P', ..] && IsForged(name, isTrusted))
+                (forged ??= []).Add(name);
+        if (forged is not null)
+            foreach (var name in forged)
+                headers.Remove(name);
+    }
+
+    public static void Add(Exchange exchange, HttpRequestHeaders headers)
+    {
+        var (received, peer) = (exchange.Http.Request.Headers, exchange.Connection.Peer.Text);
+        var mayHaveOwn = exchange.IsFromTrustedProxy || exchange.Route is null;
+        Set(For, mayHaveOwn && received[For] is { Count: > 0 } hops ? $"{hops}, {peer}" : peer);
+        if (exchange.Route is not { } route)
+        {
+            Set(Caller, exchange.Caller is { } caller ? NameOf(caller) : RequestCounters.UnknownCaller);
+            Set(CallerAddress, peer);
+            return;
+        }
+        Set(Proto, exchange.IsHttps ? "https" : "http");
+        Set(RealIp, exchange.Client.Text);
+        if (!mayHaveOwn || !received.ContainsKey(Host))
+            Set(Host, received.Host.ToString());
+        if (route.StripsPrefix)
+            Set(Prefix, route.Spec.Path);
+        if (exchange.User is { } user)
+            Set(User, user);
+
+        void Set(string name, string value)
+        {
+            if (mayHaveOwn)
+                headers.Remove(name);
+            headers.TryAddWithoutValidation(name, value);
+        }
+    }
+
+    public static string NameOf(ProxyCaller caller) =>
+        caller.Namespace.Length == 0 ? caller.Name : $"{caller.Namespace}/{caller.Name}";
+
+    private static bool IsForged(string name, bool isTrusted)
+    {
+        // CGI-style servers treat underscores as hyphens, and turn a Proxy header into HTTP_PROXY.
+        var plain = name.Replace('_', '-');
+        if (StartsWith("X-Swarmnet-Caller") || Is("Proxy"))
+            return true;
+        return (StartsWith("X-Forwarded-") || Is(RealIp) || Is("Forwarded")) && (!isTrusted || plain != name);
+
+        bool Is(string other) => plain.Equals(other, StringComparison.OrdinalIgnoreCase);
+
+        bool StartsWith(string prefix) => plain.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
+    }
+}

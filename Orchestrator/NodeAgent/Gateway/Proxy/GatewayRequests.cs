@@ -1,0 +1,88 @@
+using System.Buffers;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>Routes a request for a domain, and applies the route's redirects and access rules.</summary>
+internal static class GatewayRequests
+{
+    private const string ChallengePath = "/.well-known/acme-challenge/";
+
+    private static readonly SearchValues<char> TokenCharacters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
+
+    /// <returns>null if the request is to be forwarded</returns>
+    public static ValueTask<LocalReply?> AdmitAsync(Exchange exchange, ProxyTable table)
+    {
+        var reply = Admit(exchange, table);
+        return reply is null && exchange.Route!.Logins is { } logins ? logins.AuthenticateAsync(exchange) : new(reply);
+    }
+
+    private static LocalReply? Admit(Exchange exchange, ProxyTable table)
+    {
+        var headers = exchange.Http.Request.Headers;
+        var host = HostTable<PathTable>.NameOf(headers.Host.ToString());
+        var target = exchange.Target;
+        var token = ChallengeToken(target);
+
+        // The response depends only on the account key, so every node can give it for any order.
+        if (!token.IsEmpty && table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true })
+            return new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}");
+        var (route, hasDotSegment) = table.Match(host, target);
+        // With a challenge, the owner of * could get a certificate for any name that leads to the nodes.
+        if (route is null || (!token.IsEmpty && route.Spec.Host == DomainName.Any))
+            return hasDotSegment ? LocalReply.DotSegment : LocalReply.NoRoute;
+        (exchange.Route, exchange.Upstream) = (route, route.Upstream);
+        if (table.TrustedProxies.Contains(exchange.Connection.Peer.Address))
+            TrustProxy(exchange, headers, table.TrustedProxies);
+
+        // A task may answer the challenges of a name whose certificate it obtains itself. A browser must never be
+        // asked for a password without TLS.
+        var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None
+            && (token.IsEmpty || route.Logins is not null);
+        if (route.Spec.RedirectTo.Length > 0)
+            return LocalReply.Redirect(
+                $"{(wantsHttps || exchange.IsHttps ? "https" : "http")}://{route.Spec.RedirectTo}{target}");
+        if (wantsHttps && !exchange.IsHttps)
+            return LocalReply.Redirect($"https://{host}{target}");
+        if (route.AllowedClients?.Contains(exchange.Client.Address) == false)
+            return LocalReply.Forbidden;
+        if (route.StripsPrefix)
+        {
+            // The relative links of a page resolve below the prefix only if its address ends with a slash.
+            if (RequestPath.PathOf(target).SequenceEqual(route.Spec.Path)
+                && HttpMethods.IsGet(exchange.Http.Request.Method) && headers.Accept.ToString().Contains("text/html"))
+                return LocalReply.Redirect(target.Insert(route.Spec.Path.Length, "/"));
+            exchange.ForwardedTarget = RequestPath.WithoutSegments(target, route.Spec.Path.Count('/'));
+        }
+        return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
+    }
+
+    /// <returns>empty unless the target is that of an HTTP-01 challenge</returns>
+    private static ReadOnlySpan<char> ChallengeToken(string target) =>
+        target.StartsWith(ChallengePath, StringComparison.Ordinal)
+        && target.AsSpan(ChallengePath.Length) is { Length: <= 256 } token && !token.ContainsAnyExcept(TokenCharacters)
+            ? token
+            : [];
+
+    /// <summary>The client is the last address that a trusted proxy added; earlier ones may be forged.</summary>
+    private static void TrustProxy(Exchange exchange, IHeaderDictionary headers, AddressRanges trusted)
+    {
+        exchange.IsFromTrustedProxy = true;
+        var hops = headers[ForwardingHeaders.For].ToString().AsSpan();
+        while (!hops.IsEmpty && trusted.Contains(exchange.Client.Address))
+        {
+            var comma = hops.LastIndexOf(',');
+            if (RemoteClient.Parse(hops[(comma + 1)..].Trim()) is not { } hop)
+                break;
+            exchange.Client = hop;
+            hops = hops[..Math.Max(comma, 0)];
+        }
+        if (headers[ForwardingHeaders.Proto].ToString() is { Length: > 0 } scheme)
+            exchange.IsHttps = scheme.StartsWith("https", StringComparison.OrdinalIgnoreCase)
+                || scheme.StartsWith("wss", StringComparison.OrdinalIgnoreCase);
+    }
+}

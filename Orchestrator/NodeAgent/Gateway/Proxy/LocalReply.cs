@@ -1,0 +1,58 @@
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>A response that the proxy creates itself. Clients are strangers, so it names no service or task.</summary>
+internal sealed record LocalReply(int Status, string Text)
+{
+    public static readonly LocalReply InvalidTarget = new(400, "invalid request target");
+    public static readonly LocalReply AmbiguousLength = new(400, "ambiguous message length") { Closes = true };
+    public static readonly LocalReply InvalidBody = new(400, "invalid or incomplete request body") { Closes = true };
+    public static readonly LocalReply DotSegment = new(400, "the path contains a dot segment");
+    public static readonly LocalReply Forbidden = new(403, "this client is not allowed");
+    public static readonly LocalReply NoRoute = new(404, "no route matches this host and path");
+    public static readonly LocalReply BodyTimeout = new(408, "the request body timed out") { Closes = true };
+    public static readonly LocalReply ClientLeft = new(499, "the client closed the connection") { Closes = true };
+    public static readonly LocalReply ConnectFailed = new(502, "cannot connect to a task");
+    public static readonly LocalReply InvalidResponse = new(502, "the task sent no valid response");
+    public static readonly LocalReply NoTask = new(503, "no task is ready");
+    public static readonly LocalReply Timeout = new(504, "the task did not respond in time");
+
+    public static readonly LocalReply Unauthorized = new(401, "authentication required")
+    {
+        Header = ("WWW-Authenticate", "Basic realm=\"Restricted\", charset=\"UTF-8\""),
+    };
+
+    public static readonly LocalReply TooManyLogins = new(429, "too many login attempts")
+    {
+        Header = ("Retry-After", "1"), IsLimit = true,
+    };
+
+    public static readonly LocalReply Overloaded = new(503, "too many concurrent requests")
+    {
+        Header = ("Retry-After", "1"), IsLimit = true,
+    };
+
+    public static readonly LocalReply TooManyHeld = new(503, "too many requests are waiting for a task")
+    {
+        Header = ("Retry-After", "5"), IsLimit = true,
+    };
+
+    public static readonly LocalReply HoldTimeout = new(504, "no task became ready in time")
+    {
+        Header = ("Retry-After", "5"),
+    };
+
+    public (string Name, string Value)? Header { get; init; }
+
+    public bool Closes { get; init; }
+
+    /// <summary>The request exceeded a rate or concurrency limit.</summary>
+    public bool IsLimit { get; init; }
+
+    /// <summary>308, because clients repeat the method and the body.</summary>
+    public static LocalReply Redirect(string location) => new(308, "") { Header = ("Location", location) };
+
+    public static LocalReply RateLimited(TimeSpan wait) => new(429, "rate limit exceeded")
+    {
+        Header = ("Retry-After", $"{(long)Math.Ceiling(wait.TotalSeconds)}"), IsLimit = true,
+    };
+}

@@ -1,0 +1,25 @@
+using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+
+/// <summary>The services behind one port of a service name.</summary>
+internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> upstreams)
+{
+    private uint _requests;
+
+    public MeshAlias Alias => alias;
+
+    /// <summary>Each service gets requests in proportion to its ready tasks. Without any, one is woken.</summary>
+    public Upstream Choose(string client)
+    {
+        var tasks = 0;
+        foreach (var upstream in upstreams)
+            tasks += upstream.Service.Tasks.Length;
+        var turn = alias.BySource ? StableHash.Of(client) : Interlocked.Increment(ref _requests);
+        var index = (int)(turn % (ulong)Math.Max(tasks, 1));
+        foreach (var upstream in upstreams)
+            if ((index -= upstream.Service.Tasks.Length) < 0)
+                return upstream;
+        return upstreams.FirstOrDefault(upstream => upstream.Service.Http.Hold is not null) ?? upstreams[0];
+    }
+}

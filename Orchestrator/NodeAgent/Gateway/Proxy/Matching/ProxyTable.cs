@@ -1,0 +1,91 @@
+using System.Net;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+
+/// <summary>
+/// The lookups for one <see cref="ProxyConfig"/>. They never change. Connections, counters and limits live in the
+/// <see cref="Upstream"/> objects, which the next table takes over.
+/// </summary>
+internal sealed class ProxyTable
+{
+    private ProxyTable(ProxyConfig config, Dictionary<ServiceId, Upstream> upstreams, CertificateTable? certificates)
+    {
+        Upstreams = upstreams;
+        Hosts = new HostTable<PathTable>(config.Services
+            .SelectMany(service => RoutesOf(service.Http, upstreams[service.Id]))
+            .GroupBy(route => route.Spec.Host, StringComparer.Ordinal)
+            .Select(host => (host.Key, new PathTable(host))));
+        Certificates = new CertificateTable(config.Certificates, certificates);
+        TrustedProxies = new AddressRanges(config.Settings.TrustedProxies);
+        ProxyProtocolPeers = new AddressRanges(config.Settings.ProxyProtocolPeers);
+        AcmeThumbprint = config.Settings.AcmeThumbprint;
+        foreach (var service in config.Services)
+            foreach (var address in service.VirtualAddresses)
+                ByVirtualAddress[IPAddress.Parse(address)] = upstreams[service.Id];
+        foreach (var same in config.Services
+            .SelectMany(service => service.Aliases, (service, alias) => (Alias: alias, Upstream: upstreams[service.Id]))
+            .GroupBy(pair => pair.Alias, pair => pair.Upstream))
+            ByAlias[new IPEndPoint(IPAddress.Parse(same.Key.Address), same.Key.Port)] = new(same.Key, [.. same]);
+        foreach (var caller in config.Callers)
+            foreach (var address in caller.Addresses)
+                Callers[IPAddress.Parse(address)] = caller;
+    }
+
+    public static ProxyTable Empty => new(new ProxyConfig(), [], null);
+
+    public Dictionary<ServiceId, Upstream> Upstreams { get; }
+
+    public HostTable<PathTable> Hosts { get; }
+
+    public CertificateTable Certificates { get; }
+
+    public AddressRanges TrustedProxies { get; }
+
+    public AddressRanges ProxyProtocolPeers { get; }
+
+    public string AcmeThumbprint { get; }
+
+    public Dictionary<IPAddress, Upstream> ByVirtualAddress { get; } = [];
+
+    public Dictionary<IPEndPoint, MeshAliasTarget> ByAlias { get; } = [];
+
+    public Dictionary<IPAddress, ProxyCaller> Callers { get; } = [];
+
+    /// <summary>Also updates the upstreams that both tables share.</summary>
+    public ProxyTable Next(ProxyConfig config, TimeProvider time)
+    {
+        var source = config.SourceAddress.Length > 0 ? IPAddress.Parse(config.SourceAddress) : null;
+        var upstreams = new Dictionary<ServiceId, Upstream>(config.Services.Length);
+        foreach (var service in config.Services)
+        {
+            upstreams[service.Id] = Upstreams.GetValueOrDefault(service.Id) ?? new Upstream(service, time);
+            upstreams[service.Id].Update(service, source);
+        }
+        return new ProxyTable(config, upstreams, Certificates);
+    }
+
+    /// <summary>A path is interpreted, and may be refused, only if its host has routes with a prefix.</summary>
+    public (GatewayRoute? Route, bool HasDotSegment) Match(ReadOnlySpan<char> host, string target)
+    {
+        var exact = Hosts.Exact(host);
+        var match = Match(exact, target);
+        // A host with routes of its own never falls through to *, which may belong to another namespace.
+        return match is (null, false)
+            ? Match(Hosts.Wildcard(host) ?? (exact is null ? Hosts.Exact(DomainName.Any) : null), target)
+            : match;
+    }
+
+    private static (GatewayRoute? Route, bool HasDotSegment) Match(PathTable? paths, string target) =>
+        paths is not { HasPrefixes: true } ? (paths?.Root, false)
+        : RequestPath.Normalize(target) is { IsEmpty: false } path ? (paths.Find(path), false)
+        : (null, true);
+
+    private static IEnumerable<GatewayRoute> RoutesOf(HttpService http, Upstream upstream)
+    {
+        var allowed = http.Gateway.AllowedClients.IsEmpty ? null : new AddressRanges(http.Gateway.AllowedClients);
+        return http.Routes.Select(route => new GatewayRoute(route, http.Gateway, upstream, allowed, upstream.Logins));
+    }
+}

@@ -1,0 +1,39 @@
+using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>Routes a call between services by the address that the caller dialled, never by its Host header.</summary>
+internal static class MeshRequests
+{
+    /// <returns>null if the request is to be forwarded</returns>
+    public static LocalReply? Admit(Exchange exchange, ProxyTable table)
+    {
+        var destination = exchange.Connection.Destination!;
+        var upstream = table.ByVirtualAddress.GetValueOrDefault(destination.Address);
+        if (upstream is null && table.ByAlias.TryGetValue(destination, out var target))
+            (upstream, exchange.Alias) = (target.Choose(exchange.Client.Text), target.Alias);
+
+        // A connection stays here after its port has left the mesh, until the caller is made to reconnect.
+        if (upstream?.Service.Http.MeshPorts.Contains(exchange.Port) != true || exchange.Alias is { IsFormer: true })
+            exchange.CloseAfterResponse();
+        if (upstream is null)
+            return LocalReply.NoTask;
+        var caller = table.Callers.GetValueOrDefault(exchange.Client.Address);
+        (exchange.Upstream, exchange.Caller) = (upstream, caller);
+
+        // The kernel of the task's node admits every proxy, so the allow-list must be enforced here.
+        return IsAllowed(upstream.Service.Policy, caller, exchange.Port)
+            ? upstream.LimitRate(caller?.Service.Value ?? exchange.Client.Key, exchange.BeganAt)
+            : LocalReply.Forbidden;
+    }
+
+    private static bool IsAllowed(NetworkPolicy? policy, ProxyCaller? caller, int port)
+    {
+        if (policy is not { RestrictsCallers: true } || policy.OpenPorts.Contains(port))
+            return true;
+        foreach (var allowed in policy.AllowFrom)
+            if (allowed.Service == caller?.Service && (allowed.Port == 0 || allowed.Port == port))
+                return true;
+        return false;
+    }
+}

@@ -1,0 +1,54 @@
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Abstractions;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+using Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
+using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>The path of a request: validate, route, forward, then count and log.</summary>
+internal sealed class ProxyApplication(
+    ProxyState state, RetryingForwarder forwarder, AccessLogWriter? log, ProxyLimits limits, TimeProvider time)
+    : IHttpApplication<Exchange>
+{
+    public Exchange CreateContext(IFeatureCollection contextFeatures)
+    {
+        // Kestrel keeps one context for each HTTP/1 connection or pooled HTTP/2 stream.
+        var container = (IHostContextContainer<Exchange>)contextFeatures;
+        var exchange = container.HostContext ??=
+            new Exchange(contextFeatures.GetRequiredFeature<ClientConnection>(), limits, time);
+        exchange.Begin(contextFeatures);
+        return exchange;
+    }
+
+    public async Task ProcessRequestAsync(Exchange context)
+    {
+        context.Connection.EndPending();
+        if (state.IsDraining)
+            context.CloseAfterResponse();
+        var table = state.Table;
+        var reply = RequestValidation.Check(context) ?? (context.Connection.Kind == ListenerKind.Mesh
+            ? MeshRequests.Admit(context, table)
+            : await GatewayRequests.AdmitAsync(context, table));
+        reply ??= await forwarder.ForwardAsync(context);
+        if (reply is not null)
+            await context.ReplyAsync(reply);
+    }
+
+    public void DisposeContext(Exchange context, Exception? exception)
+    {
+        if (exception is not null)
+            context.Fail(StatusCodes.Status500InternalServerError, exception.GetType().Name);
+        if (context.Upstream is { } upstream)
+        {
+            upstream.Counters.Count(context);
+            if (upstream.Service.Http.LogsRequests)
+                log?.Add(context);
+        }
+        else if (context.Status == StatusCodes.Status404NotFound)
+            state.CountUnrouted();
+        context.End();
+    }
+}

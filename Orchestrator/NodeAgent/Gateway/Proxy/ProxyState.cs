@@ -1,0 +1,55 @@
+using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy;
+
+/// <summary>What requests share: the current table, and the state of the process.</summary>
+internal sealed class ProxyState(string instance, TimeProvider time)
+{
+    private readonly Lock _applying = new();
+    private volatile ProxyTable _table = ProxyTable.Empty;
+    private volatile bool _isDraining;
+    private long _unrouted;
+
+    public ProxyTable Table => _table;
+
+    public bool IsDraining
+    {
+        get => _isDraining;
+        set => _isDraining = value;
+    }
+
+    public void Apply(ProxyConfig config)
+    {
+        lock (_applying)
+        {
+            var before = _table;
+            _table = before.Next(config, time);
+            foreach (var (id, upstream) in before.Upstreams)
+                if (!_table.Upstreams.ContainsKey(id))
+                    upstream.Close();
+        }
+    }
+
+    public void CountUnrouted() => Interlocked.Increment(ref _unrouted);
+
+    public ProxyReport Report(ProxyRequest request)
+    {
+        var table = _table;
+        var upstreams = request.WantsTraffic ? table.Upstreams.Values.ToArray() : [];
+        var now = time.GetTimestamp();
+        return new ProxyReport
+        {
+            Instance = instance,
+            IsDraining = IsDraining,
+            Problems = [.. table.Certificates.Problems],
+            Requests = [.. upstreams.SelectMany(upstream => upstream.Counters.Requests())],
+            Attempts = [.. upstreams.SelectMany(upstream => upstream.Counters.Attempts())],
+            Ejected = [.. upstreams.SelectMany(upstream => upstream.Pool.Ejected(now))],
+            Unrouted = Interlocked.Read(ref _unrouted),
+            Load = !request.WantsLoad ? null : new ProxyLoad
+            {
+                Services = [.. table.Upstreams.Values.Select(one => one.Load).Where(load => load.Admitted > 0)],
+            },
+        };
+    }
+}

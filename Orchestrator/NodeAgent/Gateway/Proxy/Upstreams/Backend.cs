@@ -1,0 +1,97 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>A task, with its own connection pool so that its connections can be closed when it leaves.</summary>
+internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, TimeProvider time)
+{
+    /// <summary>Allows two retransmissions of a lost SYN.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3.5);
+
+    /// <summary>
+    /// The pool checks once a second, so this closes a connection before the 2 s of Gunicorn and the 5 s of Node.js. A
+    /// POST on a connection that the task closes at the same moment would fail.
+    /// </summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(900);
+
+    private readonly Lock _gate = new();
+    private volatile HttpMessageInvoker? _client;
+    private volatile Tuple<int, string>? _origin;
+    private bool _isClosed;
+    private int _active;
+
+    /// <summary>As in the newest configuration: the port and the revision can change.</summary>
+    public ProxyTask Spec { get; set; } = new() { Id = id, Address = "" };
+
+    public IPAddress? Source => source;
+
+    public ulong Hash { get; } = StableHash.Of(id.Value);
+
+    public CircuitBreaker Breaker { get; } = new(time.TimestampFrequency);
+
+    public int Active => Volatile.Read(ref _active);
+
+    /// <returns>the client, or null if the task has left; <see cref="Leave"/> must follow either way</returns>
+    public HttpMessageInvoker? Enter()
+    {
+        Interlocked.Increment(ref _active);
+        if (_client is { } client)
+            return client;
+        lock (_gate)
+            return _isClosed ? null : _client ??= CreateClient();
+    }
+
+    public void Leave() => Interlocked.Decrement(ref _active);
+
+    /// <summary>Closes idle connections now, and each busy one when its request has ended.</summary>
+    public void Close()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+            _client?.Dispose();
+            _client = null;
+        }
+    }
+
+    /// <returns><c>http://ADDRESS:PORT</c></returns>
+    public string OriginOf(int port)
+    {
+        if (_origin is not { } origin || origin.Item1 != port)
+            _origin = origin = Tuple.Create(port, $"http://{new IPEndPoint(address, port)}");
+        return origin.Item2;
+    }
+
+    private TaskHttpClient CreateClient() => new(new SocketsHttpHandler
+    {
+        UseProxy = false,
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        ActivityHeadersPropagator = null, // trace headers pass unchanged
+        EnableMultipleHttp2Connections = true,
+        PooledConnectionIdleTimeout = IdleTimeout,
+        MaxResponseHeadersLength = 128, // KiB
+        MaxResponseDrainSize = 0, // the connection of an abandoned stream closes at once
+        RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
+        ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
+        ConnectCallback = ConnectAsync,
+    });
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
+    {
+        using var limit = new CancellationTokenSource(ConnectTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            var task = new IPEndPoint(address, context.DnsEndPoint.Port);
+            return await ProxySockets.ConnectAsync(task, source, either.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new SocketException((int)SocketError.TimedOut);
+        }
+    }
+}

@@ -1,0 +1,133 @@
+using System.Net;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>What a request needs from a task.</summary>
+/// <param name="NeedsInferredPort">its route names no port</param>
+/// <param name="Tried">tasks that have already failed it</param>
+/// <param name="Affinity">equal values prefer the same task; null for none</param>
+internal readonly record struct BackendQuery(bool NeedsInferredPort, List<Backend>? Tried, ulong? Affinity, long Now);
+
+/// <summary>Ready tasks. Chooses the revision by weight, then the less busy of two random tasks.</summary>
+internal sealed class BackendPool
+{
+    /// <summary>Random draws before a scan for an eligible task.</summary>
+    private const int Draws = 4;
+
+    /// <summary>The analysis of a canary needs its trial requests as evidence.</summary>
+    private static readonly TimeSpan CanaryEjection = TimeSpan.FromSeconds(2);
+
+    private readonly Backend[] _all;
+    private readonly Backend[] _canaries = [];
+    private readonly Backend[] _stable;
+    private readonly int _canaryPercent;
+    private readonly Dictionary<ulong, Backend> _byHash = [];
+
+    /// <summary>Races between threads only add randomness.</summary>
+    private ulong _random;
+
+    /// <param name="backends">one for each of the service's tasks, in their order</param>
+    public BackendPool(Backend[] backends, ProxyService service, long seed)
+    {
+        (_all, _stable, _random) = (backends, backends, (ulong)seed);
+        foreach (var (backend, task) in backends.Zip(service.Tasks))
+            (backend.Spec, _byHash[backend.Hash]) = (task, backend);
+        if (service.Http.Split is not { } split)
+            return;
+        _canaries = Array.FindAll(backends, backend => backend.Spec.Revision == split.Revision);
+        _stable = Array.FindAll(backends, backend => backend.Spec.Revision != split.Revision);
+        _canaryPercent = split.Percent;
+    }
+
+    public static BackendPool Empty { get; } = new([], new ProxyService { Id = new("") }, 0);
+
+    public Backend? Find(ProxyTask task, IPAddress? source) =>
+        _byHash.GetValueOrDefault(StableHash.Of(task.Id.Value)) is { } backend
+        && backend.Spec.Address == task.Address && Equals(backend.Source, source) ? backend : null;
+
+    /// <returns>the task that a sticky cookie names, or null if it is gone or ejected</returns>
+    public Backend? Sticky(ulong hash, in BackendQuery query) =>
+        _byHash.GetValueOrDefault(hash) is { } backend && IsEligible(backend, query, evenEjected: false)
+            ? backend
+            : null;
+
+    /// <param name="evenEjected">an ejected task is better than none</param>
+    public Backend? Choose(in BackendQuery query, bool evenEjected)
+    {
+        // A retry must not depend on the revision that is on trial.
+        var wantsCanary = _canaries.Length > 0 && query.Tried is null
+            && (int)(Mix(query.Affinity ?? Next()) % 100) < _canaryPercent;
+        var (first, second) = wantsCanary ? (_canaries, _stable) : (_stable, _canaries);
+        return Choose(first, query, evenEjected: false) ?? Choose(second, query, evenEjected: false)
+            ?? (evenEjected ? Choose(_all, query, evenEjected: true) : null);
+    }
+
+    /// <summary>
+    /// Errors and timeouts eject at most half of the tasks, because a request that fails everywhere would otherwise
+    /// concentrate all load on the last one.
+    /// </summary>
+    public void RecordFailure(Backend backend, HttpPolicy policy, bool isUnreachable, long now)
+    {
+        if (backend.Breaker.Fail(policy) && (isUnreachable || backend.Breaker.IsEjected
+            || _all.Count(other => other.Breaker.IsEjected) < _all.Length / 2))
+            backend.Breaker.Eject(
+                _canaries.Contains(backend) && policy.EjectFor > CanaryEjection ? CanaryEjection : policy.EjectFor,
+                isUnreachable, now);
+    }
+
+    public IEnumerable<TaskId> Ejected(long now) =>
+        _all.Where(backend => !backend.Breaker.Admits(now)).Select(backend => backend.Spec.Id);
+
+    public void CloseExcept(BackendPool next)
+    {
+        foreach (var backend in _all)
+            if (next._byHash.GetValueOrDefault(backend.Hash) != backend)
+                backend.Close();
+    }
+
+    private static bool IsEligible(Backend backend, in BackendQuery query, bool evenEjected) =>
+        (evenEjected || backend.Breaker.Admits(query.Now)) && (!query.NeedsInferredPort || backend.Spec.HttpPort > 0)
+        && query.Tried?.Contains(backend) != true;
+
+    private Backend? Choose(Backend[] group, in BackendQuery query, bool evenEjected)
+    {
+        if (query.Affinity is { } affinity)
+            return ByAffinity(group, affinity, query, evenEjected);
+        var one = Draw(group, null, query, evenEjected);
+        var other = one is null || group.Length == 1 ? null : Draw(group, one, query, evenEjected);
+        return other?.Active < one?.Active ? other : one;
+    }
+
+    /// <summary>Rendezvous hashing: a change of tasks moves only the clients of those tasks.</summary>
+    private static Backend? ByAffinity(Backend[] group, ulong affinity, in BackendQuery query, bool evenEjected)
+    {
+        Backend? best = null;
+        foreach (var backend in group)
+            if (IsEligible(backend, query, evenEjected)
+                && (best is null || Mix(backend.Hash ^ affinity) > Mix(best.Hash ^ affinity)))
+                best = backend;
+        return best;
+    }
+
+    private Backend? Draw(Backend[] group, Backend? except, in BackendQuery query, bool evenEjected)
+    {
+        var index = 0;
+        for (var step = 0; group.Length > 0 && step < Draws + group.Length; step++)
+        {
+            index = step < Draws ? (int)(Next() % (uint)group.Length) : (index + 1) % group.Length;
+            if (group[index] != except && IsEligible(group[index], query, evenEjected))
+                return group[index];
+        }
+        return null;
+    }
+
+    private ulong Next() => Mix(_random += 0x9e3779b97f4a7c15);
+
+    /// <summary>The finalizer of SplitMix64.</summary>
+    private static ulong Mix(ulong value)
+    {
+        value = (value ^ (value >> 30)) * 0xbf58476d1ce4e5b9;
+        value = (value ^ (value >> 27)) * 0x94d049bb133111eb;
+        return value ^ (value >> 31);
+    }
+}

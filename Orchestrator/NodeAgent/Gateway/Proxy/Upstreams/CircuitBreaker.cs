@@ -1,0 +1,55 @@
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>Ejects one task after consecutive failures, and admits a trial request after each ejection time.</summary>
+/// <param name="frequency">of the timestamps, per second</param>
+internal sealed class CircuitBreaker(long frequency)
+{
+    private int _failures;
+
+    /// <summary>A timestamp; 0 while the task is not ejected.</summary>
+    private long _trialAt;
+
+    /// <summary>The current ejection time, in timestamp units.</summary>
+    private long _period;
+    private long _ejectedAt;
+
+    public bool IsEjected => Volatile.Read(ref _trialAt) != 0;
+
+    public bool Admits(long now) => Volatile.Read(ref _trialAt) <= now;
+
+    /// <summary>Postpones the next trial, so that a hanging task receives only one request in each period.</summary>
+    public void Choose(long now)
+    {
+        var due = Volatile.Read(ref _trialAt);
+        if (due != 0 && due <= now)
+            Interlocked.CompareExchange(ref _trialAt, now + _period, due);
+    }
+
+    public void Succeed()
+    {
+        if (_failures != 0)
+            (_failures, _period, _trialAt) = (0, 0, 0);
+    }
+
+    /// <returns>whether the failures warrant an ejection</returns>
+    public bool Fail(HttpPolicy policy) =>
+        Interlocked.Increment(ref _failures) >= policy.EjectAfter && policy.EjectAfter > 0;
+
+    /// <param name="isUnreachable">
+    /// a task that does not listen yet is usually starting, so its ejection time doubles from 1 s
+    /// </param>
+    public void Eject(TimeSpan time, bool isUnreachable, long now)
+    {
+        var full = (long)(time.TotalSeconds * frequency);
+        if (!isUnreachable)
+            _period = full;
+        else if (!IsEjected || _period == 0)
+            _period = Math.Min(full, frequency);
+        else if (now - _ejectedAt >= _period)
+            _period = Math.Min(full, _period * 2);
+        else
+            return;
+        _ejectedAt = now;
+        Volatile.Write(ref _trialAt, now + _period);
+    }
+}

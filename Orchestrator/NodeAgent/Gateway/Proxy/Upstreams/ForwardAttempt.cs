@@ -1,0 +1,222 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net.Http.Headers;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>
+/// The attempts of one request: chooses their tasks, builds their messages for YARP, and withholds a failed response
+/// if another task is to be tried. The instance is reused with its <see cref="Exchange"/>.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Kestrel owns the stream that the body wraps.")]
+internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : HttpTransformer
+{
+    private const string GrpcStatus = "grpc-status";
+    private const string TransportSecurity = "Strict-Transport-Security";
+
+    private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
+
+    private TimedRequestBody? _body;
+    private List<Backend>? _tried;
+    private long _startedAt;
+    private bool _isSticky;
+    private bool? _countedAsFailed;
+
+    public RequestDeadline Deadline { get; } = new(limits.BodyIdleTimeout, exchange.Time);
+
+    public bool IsGrpc { get; private set; }
+
+    /// <summary>The request is idempotent and has no body.</summary>
+    public bool IsRepeatable { get; private set; }
+
+    /// <summary>The request cannot be sent again.</summary>
+    public bool HasReadBody => _body?.WasRead == true;
+
+    public TimeSpan Duration => exchange.Time.GetElapsedTime(_startedAt);
+
+    /// <summary>Set if the response was withheld in favour of a retry on this task.</summary>
+    public Backend? Next { get; private set; }
+
+    /// <summary>The task responded with an error that counts for retries and the circuit breaker.</summary>
+    public bool HasServerError { get; private set; }
+
+    /// <summary>The task's response was copied to its end.</summary>
+    public bool IsComplete { get; private set; }
+
+    /// <summary>The task has received the whole request, and has not begun to respond.</summary>
+    public bool AwaitsResponse => exchange.Status == 0 && _body?.HasEnded != false;
+
+    /// <summary>
+    /// Counts the outcome for the task's revision. Retries are not counted, because they would carry the failures of
+    /// one revision to the other. A response that began well may still be counted as failed.
+    /// </summary>
+    public void Count(bool hasFailed)
+    {
+        if (exchange.Attempts > 1 || _countedAsFailed == true || _countedAsFailed == hasFailed)
+            return;
+        exchange.Upstream!.Counters.CountAttempt(
+            exchange.Backend!.Spec.Revision, isNew: _countedAsFailed is null, hasFailed);
+        _countedAsFailed = hasFailed;
+    }
+
+    /// <returns>the task for the first attempt, or null if none is ready</returns>
+    public Backend? Begin()
+    {
+        var request = exchange.Http.Request;
+        var method = request.Method;
+        var hasBody = exchange.Http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody;
+        var isIdempotent = HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method)
+            || HttpMethods.IsPut(method) || HttpMethods.IsDelete(method);
+        (_body, IsRepeatable) = (null, isIdempotent && !hasBody);
+        IsGrpc = hasBody && HttpProtocol.IsHttp2(request.Protocol) && IsGrpcType(request.ContentType);
+        ForwardingHeaders.RemoveForged(exchange);
+
+        // HttpClient silently repeats a request without content if its connection closes.
+        if (hasBody)
+            request.Body = _body = new TimedRequestBody(request.Body, Deadline);
+        else if (!isIdempotent && !HttpMethods.IsConnect(method))
+            request.ContentLength = 0;
+        return ChooseFirst(exchange.BeganAt);
+    }
+
+    /// <returns>any task, also one that was tried before; null if none is ready</returns>
+    public Backend? ChooseFirst(long now)
+    {
+        _tried = null;
+        var (pool, query) = (exchange.Upstream!.Pool, Query(now));
+        var sticky = StickyCookies.Read(exchange) is { } hash ? pool.Sticky(hash, query) : null;
+        _isSticky = sticky is not null;
+        return sticky ?? pool.Choose(query, evenEjected: true);
+    }
+
+    public void Start(Backend backend)
+    {
+        (exchange.Backend, Next, HasServerError, IsComplete, _countedAsFailed) = (backend, null, false, false, null);
+        _startedAt = exchange.Attempts++ == 0 && exchange.Hold is null
+            ? exchange.BeganAt
+            : exchange.Time.GetTimestamp();
+        backend.Breaker.Choose(_startedAt);
+    }
+
+    /// <summary>Whether there is a task that this request has not tried.</summary>
+    public bool HasAlternative()
+    {
+        (_tried ??= []).Add(exchange.Backend!);
+        return exchange.Upstream!.Pool.Choose(Query(exchange.Time.GetTimestamp()), evenEjected: true) is not null;
+    }
+
+    /// <param name="wasSent">the task may have received the request</param>
+    /// <returns>the task for a retry, or null if there must be none</returns>
+    public Backend? ChooseRetry(bool wasSent)
+    {
+        // One error must not move a session, which another task does not have.
+        var upstream = exchange.Upstream!;
+        if (exchange.Attempts > upstream.Service.Http.Policy.Retries || HasReadBody
+            || (wasSent && (!IsRepeatable || _isSticky)))
+            return null;
+        (_tried ??= []).Add(exchange.Backend!);
+
+        // A failed connection has put no load on a task, so its retry is not charged.
+        var next = upstream.Pool.Choose(Query(exchange.Time.GetTimestamp()), evenEjected: !wasSent);
+        return next is not null && (!wasSent || upstream.Budget.TryRetry()) ? next : null;
+    }
+
+    public override ValueTask TransformRequestAsync(
+        HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix,
+        CancellationToken cancellationToken)
+    {
+        // The base class only copies the headers, and completes synchronously.
+        var copied = base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken);
+        ForwardingHeaders.Add(exchange, proxyRequest.Headers);
+
+        // Kestrel sends the 100 response. HttpClient would repeat the request if its connection closed before one.
+        if (_body is not null)
+            proxyRequest.Headers.Remove("Expect");
+        proxyRequest.RequestUri = new Uri(destinationPrefix + exchange.ForwardedTarget, Verbatim);
+        return copied;
+    }
+
+    public override async ValueTask<bool> TransformResponseAsync(
+        HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken)
+    {
+        Deadline.Stop();
+        if (proxyResponse is null)
+            return false;
+        var status = (int)proxyResponse.StatusCode;
+        HasServerError = status is 500 or 502 or 503 or 504;
+        Count(hasFailed: status >= StatusCodes.Status500InternalServerError);
+        if (HasServerError && (Next = ChooseRetry(wasSent: true)) is not null)
+            return false;
+        MergeEqualLengths(proxyResponse.Content.Headers);
+        await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
+        var response = httpContext.Response;
+
+        // YARP drops this header, but the application decides on it.
+        if (proxyResponse.Headers.NonValidated.TryGetValues(TransportSecurity, out var security))
+            response.Headers.StrictTransportSecurity = security.ToString();
+        var mayHaveBody = status is not (StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent);
+        if (!mayHaveBody)
+            response.ContentLength = null; // Kestrel would fail the response
+        StickyCookies.Update(exchange, exchange.Backend!);
+        exchange.Respond(status);
+        var isStream = IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : HasBodyOfUnknownLength(response);
+
+        // A trial request may be a stream that lasts for hours.
+        if (!HasServerError && exchange.Backend!.Breaker.IsEjected)
+            exchange.Backend.Breaker.Succeed();
+        if (isStream)
+            await response.Body.FlushAsync(cancellationToken); // the headers would wait for the first byte
+        return mayHaveBody;
+    }
+
+    public override ValueTask TransformResponseTrailersAsync(
+        HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
+    {
+        IsComplete = true;
+        if (IsGrpc)
+            ReadGrpcStatus(proxyResponse.TrailingHeaders);
+        return base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
+    }
+
+    /// <summary>gRPC-Web is ordinary HTTP.</summary>
+    private static bool IsGrpcType(string? type) =>
+        type?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true
+        && type.AsSpan("application/grpc".Length) is [] or ['+' or ';', ..];
+
+    /// <summary>Kestrel refuses a repeated length, which browsers accept if the values are equal.</summary>
+    private static void MergeEqualLengths(HttpContentHeaders headers)
+    {
+        if (headers.NonValidated.TryGetValues("Content-Length", out var lengths) && lengths.Count > 1
+            && lengths.Distinct().ToArray() is [var length] && headers.Remove("Content-Length"))
+            headers.TryAddWithoutValidation("Content-Length", length);
+    }
+
+    private static bool HasBodyOfUnknownLength(HttpResponse response) =>
+        response is { ContentLength: null, StatusCode: >= 200 and not (204 or 205 or 304) }
+        && response.HttpContext.Request.Method is var method && !HttpMethods.IsHead(method)
+        && !HttpMethods.IsConnect(method);
+
+    /// <returns>whether there is a status; in the headers, that means a response without a body</returns>
+    private bool ReadGrpcStatus(HttpHeaders headers)
+    {
+        if (!headers.NonValidated.TryGetValues(GrpcStatus, out var values))
+            return false;
+
+        // UNKNOWN, INTERNAL, UNAVAILABLE and DATA_LOSS
+        if (values.ToString() is ("2" or "13" or "14" or "15") and var code)
+        {
+            HasServerError = true;
+            exchange.Fail(StatusCodes.Status500InternalServerError, $"gRPC status {code}");
+        }
+        return true;
+    }
+
+    private BackendQuery Query(long now) => new(
+        exchange.Port == 0, _tried,
+        exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true }
+            ? StableHash.Of(exchange.Client.Text)
+            : null,
+        now);
+}

@@ -1,0 +1,67 @@
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>A request that waits for a task. It keeps its place in the limits until its response begins.</summary>
+internal sealed class RequestHold(Exchange exchange, HeldRequests held, TimeSpan timeout, long bytes)
+{
+    /// <summary>
+    /// The body is not read, so Kestrel buffers at most the window of an HTTP/2 stream, and less for HTTP/1.
+    /// </summary>
+    public const int MaxBufferedBytes = 768 * 1024;
+
+    /// <summary>Between connections to a task that does not listen yet.</summary>
+    public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Lengthens the pause, so that a proxy tries at most 5,000 connections a second.</summary>
+    private static readonly TimeSpan PauseForEachOther = TimeSpan.FromMilliseconds(0.2);
+
+    private readonly long _began = exchange.Time.GetTimestamp();
+    private bool _isReleased;
+
+    /// <summary>Why <see cref="WaitAsync"/> returned no task.</summary>
+    public LocalReply Refusal => exchange.Http.RequestAborted.IsCancellationRequested ? LocalReply.ClientLeft
+        : exchange.Upstream!.IsClosed ? LocalReply.NoTask
+        : LocalReply.HoldTimeout;
+
+    /// <returns>null if a limit is reached</returns>
+    public static RequestHold? TryBegin(Exchange exchange, HeldRequests held, HoldPolicy policy)
+    {
+        var bytes = exchange.Http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody
+            ? Math.Min(exchange.Http.Request.ContentLength ?? MaxBufferedBytes, MaxBufferedBytes)
+            : 0;
+        return held.TryAdd(exchange.Upstream!.Service.Id, policy, bytes)
+            ? new RequestHold(exchange, held, policy.Timeout, bytes)
+            : null;
+    }
+
+    /// <param name="wasRefused">the last connection has failed, so the present tasks are tried after a pause</param>
+    /// <returns>the task for the next attempt, or null</returns>
+    public async Task<Backend?> WaitAsync(bool wasRefused)
+    {
+        var (upstream, aborted) = (exchange.Upstream!, exchange.Http.RequestAborted);
+        for (var pauses = wasRefused; ; pauses = false)
+        {
+            // Before the choice, so that a change in between is not missed.
+            var changed = upstream.NextChange;
+            if (upstream.IsClosed || aborted.IsCancellationRequested)
+                return null;
+            if (!pauses && exchange.Attempt.ChooseFirst(exchange.Time.GetTimestamp()) is { } backend)
+                return backend;
+            var left = timeout - exchange.Time.GetElapsedTime(_began);
+            if (left <= TimeSpan.Zero)
+                return null;
+            var pause = RetryPause + (PauseForEachOther * (held.Count - 1));
+            await changed.WaitAsync(pauses && pause < left ? pause : left, exchange.Time, aborted)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>May be called more than once.</summary>
+    public void Release()
+    {
+        if (!_isReleased)
+            held.Remove(exchange.Upstream!.Service.Id, bytes);
+        _isReleased = true;
+    }
+}

@@ -1,0 +1,156 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>Forwards a request of the gateway or the mesh under its service's policy.</summary>
+internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
+{
+    /// <summary>An error code of HTTP/2.</summary>
+    private const int RefusedStream = 7;
+
+    /// <summary>A client that gives up after this time has met a hanging task before the timeout did.</summary>
+    private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(1);
+
+    private static readonly ForwarderRequestConfig Http1 = ConfigFor(HttpVersion.Version11);
+    private static readonly ForwarderRequestConfig Http2 = ConfigFor(HttpVersion.Version20);
+
+    /// <returns>null if a task's response was sent, or has begun</returns>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<LocalReply?> ForwardAsync(Exchange exchange)
+    {
+        var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
+        var hold = upstream.Service.Http.Hold;
+        if (hold is not null && upstream.EndsQuiet(exchange.BeganAt))
+            held.Announce(upstream.Service.Id);
+        if (!upstream.TryEnter())
+            return LocalReply.Overloaded;
+        try
+        {
+            upstream.Budget.CountRequest();
+            var backend = attempt.Begin();
+
+            // In the mesh, a caller that speaks HTTP/2 knows that the tasks do.
+            var isHttp2 = attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(http.Request.Protocol));
+            var reply = LocalReply.NoTask;
+            var mayHold = hold is not null;
+            while (backend is not null || mayHold)
+            {
+                if (backend is null)
+                {
+                    if ((exchange.Hold ??= RequestHold.TryBegin(exchange, held, hold!)) is not { } waiting)
+                        return LocalReply.TooManyHeld;
+                    if ((backend = await waiting.WaitAsync(wasRefused: reply == LocalReply.ConnectFailed)) is null)
+                        return waiting.Refusal;
+                }
+                attempt.Start(backend);
+                ForwarderError? error = null;
+                try
+                {
+                    // A gRPC stream may be silent for long, and its client has its own deadline.
+                    if (backend.Enter() is { } client)
+                        error = await forwarder.SendAsync(
+                            http, backend.OriginOf(exchange.Port > 0 ? exchange.Port : backend.Spec.HttpPort), client,
+                            isHttp2 ? Http2 : Http1, attempt,
+                            attempt.IsGrpc ? default : attempt.Deadline.Start(upstream.Service.Http.Policy.Timeout));
+                }
+                finally
+                {
+                    attempt.Deadline.Stop();
+                    backend.Leave();
+                }
+                if (isHttp2 && WasRefused(error, http))
+                {
+                    // The caller's library retries this transparently, as it would without the proxy.
+                    exchange.Fail(StatusCodes.Status503ServiceUnavailable, "the task refused the stream");
+                    http.Features.GetRequiredFeature<IHttpResetFeature>().Reset(RefusedStream);
+                    return null;
+                }
+                reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
+
+                // The only task may not listen yet, or may just have left. That is not a failure.
+                mayHold = hold is not null && reply == LocalReply.ConnectFailed && !attempt.HasReadBody;
+                if (!mayHold || attempt.HasAlternative())
+                    Record(exchange, backend, reply);
+                if (http.Response.HasStarted || (reply is null && attempt.Next is null))
+                    return EndResponse(exchange, reply);
+                backend = attempt.Next ?? (reply!.Status >= StatusCodes.Status500InternalServerError
+                    ? attempt.ChooseRetry(wasSent: reply != LocalReply.ConnectFailed)
+                    : null);
+                if (backend is null && mayHold)
+                    exchange.Attempts--;
+                http.Response.Clear();
+            }
+            return reply;
+        }
+        finally
+        {
+            exchange.Hold?.Release();
+            upstream.Leave();
+        }
+    }
+
+    /// <summary>Without an activity timeout, which would close idle WebSockets and event streams.</summary>
+    private static ForwarderRequestConfig ConfigFor(Version version) => new()
+    {
+        Version = version,
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        ActivityTimeout = Timeout.InfiniteTimeSpan,
+    };
+
+    /// <returns>null if nothing has failed</returns>
+    private static LocalReply? ReplyFor(ForwarderError error, Exchange exchange)
+    {
+        // A task may respond without reading the request, and either side may end a WebSocket by disconnecting.
+        if (exchange.Attempt.IsComplete || error is ForwarderError.None
+            or (>= ForwarderError.UpgradeRequestCanceled and <= ForwarderError.UpgradeResponseDestination))
+            return null;
+        if (!exchange.Attempt.IsGrpc && exchange.Attempt.Deadline is { HasExpired: true } deadline)
+            return deadline.WaitsForClient ? LocalReply.BodyTimeout : LocalReply.Timeout;
+        return error switch
+        {
+            ForwarderError.RequestCanceled or ForwarderError.RequestBodyCanceled or ForwarderError.ResponseBodyCanceled
+                or ForwarderError.ResponseBodyClient => LocalReply.ClientLeft,
+            ForwarderError.RequestBodyClient => LocalReply.InvalidBody,
+            ForwarderError.RequestCreation => LocalReply.InvalidTarget,
+            ForwarderError.Request when exchange.Http.GetForwarderErrorFeature()?.Exception
+                is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                or ObjectDisposedException => LocalReply.ConnectFailed,
+            _ => LocalReply.InvalidResponse,
+        };
+    }
+
+    /// <summary>An attempt that the client has spoiled says nothing about the task.</summary>
+    private static void Record(Exchange exchange, Backend backend, LocalReply? reply)
+    {
+        var (upstream, attempt) = (exchange.Upstream!, exchange.Attempt);
+        var hasFailed = attempt.HasServerError || reply?.Status >= StatusCodes.Status500InternalServerError;
+        var isAbandoned = reply == LocalReply.ClientLeft && attempt.AwaitsResponse
+            && attempt.Duration >= AbandonedAfter;
+        if (hasFailed || isAbandoned)
+            attempt.Count(hasFailed: true);
+        if (hasFailed || (isAbandoned && attempt.IsRepeatable))
+            upstream.Pool.RecordFailure(
+                backend, upstream.Service.Http.Policy, reply == LocalReply.ConnectFailed, exchange.Time.GetTimestamp());
+        else if (exchange.Status != 0 && !backend.Breaker.IsEjected)
+            backend.Breaker.Succeed();
+    }
+
+    /// <summary>
+    /// HttpClient repeats a stream that the task has refused or that a GOAWAY has cut off, and YARP then throws because
+    /// the body was consumed.
+    /// </summary>
+    private static bool WasRefused(ForwarderError? error, HttpContext http) =>
+        error == ForwarderError.Request && http.GetForwarderErrorFeature()?.Exception?.GetBaseException()
+            is InvalidOperationException and not ObjectDisposedException;
+
+    private static LocalReply? EndResponse(Exchange exchange, LocalReply? reply)
+    {
+        if (reply?.Status >= StatusCodes.Status500InternalServerError)
+            exchange.Fail(reply.Status, "the task's response was cut short");
+        return null;
+    }
+}

@@ -1,0 +1,96 @@
+using System.Net;
+using Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
+using Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>A service, with the state that outlives changes of the configuration. Gateway and mesh share it.</summary>
+internal sealed class Upstream(ProxyService service, TimeProvider time)
+{
+    private volatile ProxyService _service = service;
+    private volatile BackendPool _pool = BackendPool.Empty;
+    private volatile ClientRates? _rates;
+    private volatile bool _isClosed;
+    private TaskCompletionSource? _changed;
+    private long _quietAt = long.MinValue;
+    private int _active;
+    private long _admitted;
+
+    public ProxyService Service => _service;
+
+    public BackendPool Pool => _pool;
+
+    public RetryBudget Budget { get; } = new();
+
+    public UpstreamCounters Counters { get; } = new(service.Id);
+
+    public ServiceLoad Load => new()
+    {
+        Service = _service.Id, InFlight = Volatile.Read(ref _active), Admitted = Interlocked.Read(ref _admitted),
+    };
+
+    /// <summary>The service has left the configuration.</summary>
+    public bool IsClosed => _isClosed;
+
+    /// <summary>Completes with the next configuration.</summary>
+    public Task NextChange
+    {
+        get
+        {
+            var created = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return (Interlocked.CompareExchange(ref _changed, created, null) ?? created).Task;
+        }
+    }
+
+    public BasicLogins? Logins { get; private set; }
+
+    /// <param name="source">see <see cref="ProxyConfig.SourceAddress"/></param>
+    public void Update(ProxyService next, IPAddress? source)
+    {
+        var (policy, file) = (next.Http.Policy, next.Http.Gateway.BasicAuth);
+        if (_rates?.Rate != (policy.RateLimit, policy.RatePeriod))
+            _rates = policy.RateLimit > 0 ? new ClientRates(policy.RateLimit, policy.RatePeriod, time) : null;
+        if (Logins?.Text != file)
+            Logins = file is null ? null : new BasicLogins(file);
+        var before = _pool;
+        _service = next;
+        _pool = new BackendPool(
+            [
+                .. next.Tasks.Select(task => before.Find(task, source)
+                    ?? new Backend(task.Id, IPAddress.Parse(task.Address), source, time)),
+            ],
+            next, time.GetTimestamp());
+        before.CloseExcept(_pool);
+        Interlocked.Exchange(ref _changed, null)?.SetResult();
+    }
+
+    public void Close()
+    {
+        var before = _pool;
+        (_pool, _isClosed) = (BackendPool.Empty, true);
+        before.CloseExcept(_pool);
+        Interlocked.Exchange(ref _changed, null)?.SetResult();
+    }
+
+    /// <summary>Records a request.</summary>
+    /// <returns>whether it is the first one for <see cref="HoldPolicy.QuietTime"/></returns>
+    public bool EndsQuiet(long now) => Interlocked.Exchange(
+        ref _quietAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
+
+    /// <returns>null if the request is within the limit</returns>
+    public LocalReply? LimitRate(string client, long now) =>
+        _rates?.Take(client, now) is { } wait ? LocalReply.RateLimited(wait) : null;
+
+    /// <summary>A successful call must be followed by <see cref="Leave"/>.</summary>
+    public bool TryEnter()
+    {
+        Interlocked.Increment(ref _admitted);
+        var max = _service.Http.Policy.MaxRequests;
+        if (Interlocked.Increment(ref _active) <= max || max == 0)
+            return true;
+        Leave();
+        return false;
+    }
+
+    public void Leave() => Interlocked.Decrement(ref _active);
+}

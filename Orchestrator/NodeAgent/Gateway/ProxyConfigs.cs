@@ -1,0 +1,171 @@
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>Derives the configuration of a node's proxy from what the node knows. Pure.</summary>
+internal static class ProxyConfigs
+{
+    /// <param name="before">
+    /// its services keep their virtual addresses after their last mesh port, because open connections stay at the proxy
+    /// </param>
+    internal static ProxyConfig Of(NetworkWishes desired, ProxyConfig? before = null)
+    {
+        var view = desired.View;
+        var retained = (before?.Services ?? []).Where(service => !service.VirtualAddresses.IsEmpty)
+            .Select(service => service.Id).ToHashSet();
+        if (retained.Count == 0 && view.Services.Values.All(service => service.Http is null))
+            return new ProxyConfig();
+        var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
+        if (services.IsEmpty)
+            return new ProxyConfig();
+        var serving = view.Tasks.Values.Where(task => task.Serves && !task.Addresses.IsEmpty)
+            .ToLookup(task => task.Service);
+        return new ProxyConfig
+        {
+            SourceAddress = OverlayAddresses.Hop4(view.Self),
+            Settings = view.Proxy ?? new ProxySettings(),
+            Services = [.. services.Select(service => service with { Tasks = [.. serving[service.Id].Select(RowOf)] })],
+            Callers = services.Any(service => !service.VirtualAddresses.IsEmpty) ? [.. CallersOf(view)] : [],
+            Certificates = [.. view.Certificates.Values],
+        };
+    }
+
+    /// <summary>False if its services remain only for the connections of a draining proxy.</summary>
+    internal static bool NeedsProxy(ProxyConfig config) =>
+        config.Services.Any(service => !service.Http.Routes.IsEmpty) || MeshTargets(config.Services).Any();
+
+    /// <summary>What a proxy with this configuration can serve.</summary>
+    internal static MeshDiversion DiversionOf(ProxyConfig config) =>
+        new([.. MeshTargets(config.Services)], HasSocketMatch: false)
+        {
+            Callers = [.. config.Callers.SelectMany(caller => caller.Addresses, (caller, at) => (caller.Service, at))],
+        };
+
+    /// <summary>A joining task's first call neither bypasses the mesh nor comes from an unknown caller.</summary>
+    /// <param name="mesh">as in the router's rules</param>
+    internal static bool IsMeshReady(NetworkWishes desired, MeshDiversion mesh, TaskId id)
+    {
+        if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
+            return true;
+        var networks = Callable(desired, joining.Networks.Select(joined => joined.Network.Id));
+        var targets = MeshTargets(ServicesOf(desired.View, networks, retained: [])).ToArray();
+        if (targets.Length == 0)
+            return true;
+
+        // An attached container or a task that the view lacks never becomes a caller.
+        return targets.All(mesh.Targets.Contains)
+            && (desired.View.Tasks.GetValueOrDefault(id.Value) is not { } task || !IsCaller(task, desired.View)
+                || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address))));
+    }
+
+    /// <summary>Those with a domain, and those that the mesh serves on one of the networks. Without tasks.</summary>
+    private static ImmutableArray<ProxyService> ServicesOf(
+        NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> retained)
+    {
+        var aliases = AliasesOf(view, networks);
+        return
+        [
+            .. from service in view.Services.Values
+               let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
+               where isInMesh || service.Http is not null
+               let row = RowOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
+               where !row.Http.Routes.IsEmpty || !row.VirtualAddresses.IsEmpty
+               select row,
+        ];
+    }
+
+    private static ILookup<ServiceId, MeshAlias> AliasesOf(NetworkView view, HashSet<NetworkId> networks)
+    {
+        var backends = new Lazy<NameBackends>(() => new NameBackends(view));
+        return (
+            from name in view.Names.Values
+            where name.Address is not null && networks.Contains(name.Spec.Network)
+            from service in backends.Value.ServicesOf(name)
+            from port in NameBackends.MeshPortsOf(name, service)
+            from address in Both(name.Address!.Address, name.Address.Address6)
+            select (service.Id, Alias: new MeshAlias
+            {
+                Address = address, Port = port.Port, TargetPort = port.TargetPort, BySource = name.Spec.BySource,
+            })).ToLookup(pair => pair.Id, pair => pair.Alias);
+    }
+
+    /// <summary>A former alias stays while its name has the address and no other alias has the port.</summary>
+    private static ImmutableArray<ProxyService> WithFormerAliases(
+        ImmutableArray<ProxyService> services, NetworkView view, ProxyConfig? before)
+    {
+        if (before is null || view.Names.IsEmpty)
+            return services;
+        var current = MeshTargets(services).ToHashSet();
+        var addresses = view.Names.Values.Select(name => name.Address).OfType<NetworkAddress>()
+            .SelectMany(address => Both(address.Address, address.Address6)).ToHashSet();
+        var former = (
+            from service in before.Services
+            from alias in service.Aliases
+            where addresses.Contains(alias.Address) && !current.Contains(new MeshTarget(alias.Address, alias.Port))
+            select (service.Id, Alias: alias with { IsFormer = true })).ToLookup(pair => pair.Id, pair => pair.Alias);
+        return [.. services.Select(service => service with { Aliases = service.Aliases.AddRange(former[service.Id]) })];
+    }
+
+    private static IEnumerable<MeshTarget> MeshTargets(ImmutableArray<ProxyService> services) =>
+        from service in services
+        from target in service.VirtualAddresses
+            .SelectMany(_ => service.Http.MeshPorts, (address, port) => new MeshTarget(address, port))
+            .Concat(service.Aliases.Where(one => !one.IsFormer).Select(one => new MeshTarget(one.Address, one.Port)))
+        select target;
+
+    private static HashSet<NetworkId> LocalNetworks(NetworkWishes desired) => Callable(
+        desired,
+        desired.View.Tasks.Values.Where(task => task.Node == desired.View.Self)
+            .SelectMany(task => task.Addresses).Select(address => address.Network)
+            .Concat(desired.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
+
+    /// <summary>Without the ingress network, whose tasks cannot call each other.</summary>
+    private static HashSet<NetworkId> Callable(NetworkWishes desired, IEnumerable<NetworkId> networks) =>
+        [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
+
+    private static ProxyService RowOf(RoutedService service, HashSet<NetworkId> networks) => new()
+    {
+        Id = service.Id,
+        Name = service.Name,
+        Namespace = service.Namespace,
+        Http = service.Http ?? new HttpService(),
+        VirtualAddresses =
+        [
+            .. service.Endpoints.Where(endpoint => networks.Contains(endpoint.Network))
+                .SelectMany(endpoint => Both(endpoint.Address, endpoint.Address6)),
+        ],
+        Policy = service.Policy,
+        BySource = service.BySource,
+    };
+
+    private static ProxyTask RowOf(RoutedTask task) => new()
+    {
+        Id = task.Id,
+        Name = task.Name,
+        Address = task.Addresses[0].Address,
+        HttpPort = task.HttpPort,
+        Revision = task.Revision,
+    };
+
+    /// <summary>Also the tasks that are starting or stopping, and those of a removed service.</summary>
+    private static IEnumerable<ProxyCaller> CallersOf(NetworkView view) =>
+        from task in view.Tasks.Values
+        where IsCaller(task, view)
+        select new ProxyCaller
+        {
+            Service = task.Service,
+            Name = view.Services.GetValueOrDefault(task.Service.Value)?.Name
+                ?? task.Name[..Math.Max(task.Name.LastIndexOf('.'), 0)],
+            Namespace = task.Namespace,
+            Addresses = [.. AddressesOf(task)],
+        };
+
+    private static bool IsCaller(RoutedTask task, NetworkView view) => task.Node == view.Self && !task.IsGuest;
+
+    private static IEnumerable<string> AddressesOf(RoutedTask task) =>
+        task.Addresses.SelectMany(address => Both(address.Address, address.Address6));
+
+    private static IEnumerable<string> Both(string address, string address6) =>
+        new[] { address, address6 }.Where(text => text.Length > 0);
+}

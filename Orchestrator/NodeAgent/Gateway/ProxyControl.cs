@@ -1,0 +1,68 @@
+using System.Net.Sockets;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Networks;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>The client of the control sockets of a node's proxies: the current one and those that drain.</summary>
+internal sealed class ProxyControl(string directory, TimeProvider time)
+{
+    internal static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+
+    /// <returns>one report for each proxy that runs</returns>
+    /// <exception cref="NetworkException">a proxy runs but does not respond</exception>
+    public async Task<ImmutableArray<ProxyReport>> SendAsync(ProxyRequest request, CancellationToken ct)
+    {
+        var sockets = Directory.Exists(directory) ? Directory.GetFiles(directory, ProxyFiles.SocketPattern) : [];
+        var reports = await Task.WhenAll(sockets.Select(path => SendAsync(path, request, ct)));
+        return [.. reports.OfType<ProxyReport>()];
+    }
+
+    /// <returns>null if the proxy has exited</returns>
+    /// <exception cref="NetworkException">it does not respond</exception>
+    public Task<ProxyReport?> SendAsync(int pid, ProxyRequest request, CancellationToken ct) =>
+        SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, ct);
+
+    /// <summary>Completes when cancelled, when the proxy exits, or at once if it is too old to hold requests.</summary>
+    public async Task WatchDemandAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
+    {
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(
+                new UnixDomainSocketEndPoint(Path.Combine(directory, ProxyFiles.Socket(pid))), ct);
+            await using var stream = new NetworkStream(socket);
+            await FrameStream.WriteFrameAsync(stream, new ProxyRequest { WatchesDemand = true }, ct);
+            while (await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, ct)
+                is { Demand.IsEmpty: false } report)
+                received(report.Demand);
+        }
+        catch (Exception e) when (e is IOException or SocketException or InvalidDataException
+            or OperationCanceledException)
+        {
+            // The caller connects again if the proxy still runs.
+        }
+    }
+
+    private async Task<ProxyReport?> SendAsync(string path, ProxyRequest request, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(Limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), either.Token);
+            await using var stream = new NetworkStream(socket);
+            await FrameStream.WriteFrameAsync(stream, request, either.Token);
+            return await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, either.Token);
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            return null;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new NetworkException($"the proxy did not respond within {Limit.TotalSeconds:0} s");
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>How to start the proxy. The daemon stores it, so that the network helper can do the same.</summary>
+/// <param name="Router">path of the network namespace</param>
+internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<string> Arguments)
+{
+    /// <summary>Debian and systemd assign this id to no user, and it is below the ranges for user namespaces.</summary>
+    internal const int User = 65529;
+
+    /// <summary>A 16 MB nursery, no spinning of idle threads, and no thread switch after a socket operation.</summary>
+    internal static readonly (string Name, string Value)[] RuntimeSettings =
+    [
+        ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "1000000"),
+        ("DOTNET_GCgen0MaxBudget", "1000000"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
+        ("MALLOC_ARENA_MAX", "2"), ("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1"),
+        ("DOTNET_TieredPGO", "0"), ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
+    ];
+
+    internal DetachedProgram Program => new(Binary, Arguments, RuntimeSettings);
+
+    internal static ProxyLaunch Of(NodeNetworkSettings settings, string router)
+    {
+        List<string> arguments = ["proxy", DirectoryArgument(settings.ProxyDirectory)];
+        foreach (var ip in settings.HasIpv6 ? new[] { "ip", "ip6" } : ["ip"])
+            arguments.AddRange(
+                $"--http={ProxyRules.Listener(ip, ProxyRules.HttpPort)}",
+                $"--https={ProxyRules.Listener(ip, ProxyRules.HttpsPort)}",
+                $"--mesh={ProxyRules.Listener(ip, ProxyRules.MeshPort)}");
+        arguments.AddRange($"--access-log={settings.AccessLogDirectory}", "--detach");
+        if (CanRunUnprivileged(settings.Binary))
+            arguments.Add($"--user={User}");
+        return new ProxyLaunch(settings.Binary, router, [.. arguments]);
+    }
+
+    internal static string DirectoryArgument(string directory) => $"--directory={directory}";
+
+    /// <returns>null if no proxy is wanted</returns>
+    internal static ProxyLaunch? Load(string path) =>
+        File.Exists(path) && File.ReadAllText(path).Split('\0') is [var binary, var router, .. var arguments]
+            ? new ProxyLaunch(binary, router, [.. arguments])
+            : null;
+
+    /// <summary>Changes with the binary, the router and the arguments. A proxy with another one is replaced.</summary>
+    internal string Fingerprint() =>
+        $"{StableHash.Of($"{FileStamp.Of(Binary)} {FileStamp.Of(Router)?.Inode} {Text()}"):x16}";
+
+    internal void Save(string path)
+    {
+        if (Load(path)?.Text() != Text())
+            DurableFile.Replace(path, Encoding.UTF8.GetBytes(Text()));
+    }
+
+    private string Text() => string.Join('\0', [Binary, Router, .. Arguments]);
+
+    /// <summary>
+    /// Always true for the native binary. A development build loads assemblies on demand, so it must remain root if
+    /// they are in a private directory.
+    /// </summary>
+    private static bool CanRunUnprivileged(string binary) => !File.Exists($"{binary}.dll")
+        || (IsPublic($"{binary}.dll")
+            && IsPublic(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "System.Private.CoreLib.dll")));
+
+    private static bool IsPublic(string file)
+    {
+        for (var parent = Path.GetDirectoryName(file); parent is not null; parent = Path.GetDirectoryName(parent))
+            if (!File.GetUnixFileMode(parent).HasFlag(UnixFileMode.OtherExecute))
+                return false;
+        return File.Exists(file) && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead);
+    }
+}

@@ -1,0 +1,118 @@
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>
+/// Starts, replaces and stops the proxy. The daemon and the network helper each have one; a file lock keeps them from
+/// starting two proxies.
+/// </summary>
+/// <param name="directory">the proxy's runtime directory</param>
+internal sealed class ProxyLauncher(string directory, TimeProvider time)
+{
+    /// <summary>Longer than a start may take.</summary>
+    private static readonly TimeSpan LockLimit = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Exists while a proxy is wanted.</summary>
+    private readonly string _launchFile = Path.Combine(directory, "launch");
+    private readonly string _recordFile = Path.Combine(directory, "current");
+
+    internal bool IsWanted => File.Exists(_launchFile);
+
+    private TimeSpan Now => time.GetElapsedTime(0);
+
+    /// <summary>Starts a proxy unless one of this binary runs in this router, or its restart is delayed.</summary>
+    /// <exception cref="NetworkException">the helper does not release the lock</exception>
+    internal async Task<ProxyRecord> EnsureAsync(ProxyLaunch launch, CancellationToken ct)
+    {
+        await using var held = await LockAsync(ct);
+        launch.Save(_launchFile);
+        return await StartIfNeededAsync(launch);
+    }
+
+    /// <summary>Restarts a proxy that has exited. Only the daemon replaces one that runs.</summary>
+    /// <exception cref="NetworkException">the daemon does not release the lock</exception>
+    internal async Task RestartAsync(CancellationToken ct)
+    {
+        if (ProxyProcesses.IsRunning(ProxyRecord.Load(_recordFile).Pid, directory))
+            return;
+        await using var held = await LockAsync(ct);
+        if (ProxyLaunch.Load(_launchFile) is { } launch)
+            await StartIfNeededAsync(launch);
+    }
+
+    /// <summary>Tells all proxies to drain, and removes the directory once they have exited.</summary>
+    /// <param name="kills">end their connections at once</param>
+    internal async Task StopAsync(bool kills, CancellationToken ct)
+    {
+        if (!Directory.Exists(directory))
+            return;
+        await using var held = await LockAsync(ct);
+        File.Delete(_launchFile);
+        File.Delete(_recordFile);
+        var running = ProxyProcesses.In(directory);
+        foreach (var pid in running)
+            if (kills)
+                DetachedProgram.Kill(pid);
+            else
+                DetachedProgram.Terminate(pid);
+        if (kills || running.IsEmpty)
+            Directory.Delete(directory, recursive: true);
+    }
+
+    private async Task<ProxyRecord> StartIfNeededAsync(ProxyLaunch launch)
+    {
+        var (stored, fingerprint) = (ProxyRecord.Load(_recordFile), launch.Fingerprint());
+        var record = stored.Pid == 0 || ProxyProcesses.IsRunning(stored.Pid, directory) ? stored : stored.Exited(Now);
+        if (record.Pid != 0 && record.Fingerprint == fingerprint)
+            record = record.Running(Now);
+        else if (record.MayStart(Now))
+        {
+            // A proxy that cannot be recorded must not start, because every later check would start another one.
+            record.Save(_recordFile);
+            stored = record;
+            record = await StartAsync(launch, fingerprint, record);
+        }
+
+        // Only now that the current one listens. This also covers a proxy whose parent died before recording it.
+        if (record.Pid != 0)
+            foreach (var pid in ProxyProcesses.In(directory).Remove(record.Pid))
+                DetachedProgram.Terminate(pid);
+        if (record != stored)
+            record.Save(_recordFile);
+        return record;
+    }
+
+    private async Task<ProxyRecord> StartAsync(ProxyLaunch launch, string fingerprint, ProxyRecord record)
+    {
+        try
+        {
+            var (pid, error) = await launch.Program.StartAsync(launch.Router, time);
+            return error.Length == 0 && ProxyProcesses.IsRunning(pid, directory)
+                ? record.Started(pid, fingerprint, Now)
+                : record.NotStarted(error.Length > 0 ? error.Split('\n')[0] : "it exited without a message", Now);
+        }
+        catch (NetworkException e)
+        {
+            return record.NotStarted(e.Message, Now);
+        }
+    }
+
+    private async Task<FileStream> LockAsync(CancellationToken ct)
+    {
+        var start = time.GetTimestamp();
+        while (true)
+            try
+            {
+                return new FileStream(
+                    Path.Combine(directory, "lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
+            }
+            catch (IOException e) when (e is not DirectoryNotFoundException)
+            {
+                if (time.GetElapsedTime(start) > LockLimit)
+                    throw new NetworkException($"cannot lock the proxy's directory: {e.Message}", e);
+                await Task.Delay(LockRetry, time, ct);
+            }
+    }
+}

@@ -1,0 +1,88 @@
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>A port of a virtual address whose connections go through the proxy.</summary>
+internal readonly record struct MeshTarget(string Address, int Port);
+
+/// <summary>The mesh connections that the router may send to the proxy.</summary>
+/// <param name="Targets">those that the proxy already knows</param>
+/// <param name="HasSocketMatch">the kernel can skip the proxy while it does not listen</param>
+internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool HasSocketMatch)
+{
+    internal static MeshDiversion None { get; } = new([], HasSocketMatch: false);
+
+    /// <summary>The proxy does not start, so new tasks must not wait for it.</summary>
+    internal bool HasFailed { get; init; }
+
+    /// <summary>The addresses of local tasks that the proxy already knows, each with its service.</summary>
+    internal ImmutableHashSet<(ServiceId Service, string Address)> Callers { get; init; } = [];
+}
+
+/// <summary>The router's rules that lead to the proxy.</summary>
+internal static class ProxyRules
+{
+    /// <summary>The ports of the proxy's listeners in the router.</summary>
+    internal const string HttpPort = "8000";
+    internal const string HttpsPort = "8001";
+    internal const string MeshPort = "8003";
+    internal const string Listeners = $"{HttpPort}, {HttpsPort}, {MeshPort}";
+
+    private static readonly ImmutableArray<string> Probe = ["unshare", "--net", "--", "nft", "-f", "-"];
+
+    /// <summary>The host's TCP ports that the gateway needs. Port 443 stays free if no domain uses TLS.</summary>
+    internal static ImmutableArray<uint> GatewayPorts(NetworkView view)
+    {
+        var routes = view.Services.Values.SelectMany(service => service.Http?.Routes ?? []);
+        return routes.Any(route => route.Tls != CertificateSource.None) ? [80, 443]
+            : routes.Any() ? [80]
+            : [];
+    }
+
+    /// <param name="port">one of <see cref="GatewayPorts"/></param>
+    internal static string Gateway(uint port)
+    {
+        var listener = port == 80 ? HttpPort : HttpsPort;
+        return $"meta nfproto ipv4 meta l4proto tcp dnat {To("ip", listener)}\n"
+            + $"meta nfproto ipv6 meta l4proto tcp dnat {To("ip6", listener)}";
+    }
+
+    /// <summary>
+    /// <c>socket</c> looks up the packet's destination, so the first rule sets it to the listener. Without a proxy, the
+    /// second rule restores it, and the chain's next rule balances the connection.
+    /// </summary>
+    /// <remarks>
+    /// <c>tproxy</c> is no substitute. It hands the SYN to the listener even if an earlier connection from the same
+    /// port is in TIME_WAIT. That socket then gets the rest of the handshake, and the new connection hangs.
+    /// </remarks>
+    /// <param name="ip"><c>ip</c> or <c>ip6</c></param>
+    internal static string Mesh(int port, string ip, bool hasSocketMatch)
+    {
+        var router = ip == "ip" ? $"{OverlayAddresses.Router4}" : $"{OverlayAddresses.Router6}";
+        var divert = $"dnat {To(ip, MeshPort)}\n";
+        return hasSocketMatch
+            ? $"tcp dport {port} {ip} daddr set {router} tcp dport set {MeshPort} socket transparent 1 {divert}"
+                + $"{ip} daddr {router} tcp dport {MeshPort} "
+                + $"{ip} daddr set ct original {ip} daddr tcp dport set {port}\n"
+            : $"tcp dport {port} {divert}";
+    }
+
+    /// <summary>Tries the mesh rules in a namespace that ends with the command.</summary>
+    /// <exception cref="NetworkException">the kernel refuses them</exception>
+    internal static Task ProbeSocketMatchAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct) =>
+        programs.RunAsync("", Probe, $$"""
+            table inet probe {
+              chain balance { type nat hook prerouting priority dstnat;
+                {{Mesh(80, "ip", hasSocketMatch: true)}}{{(hasIpv6 ? Mesh(80, "ip6", hasSocketMatch: true) : "")}}
+              }
+            }
+
+            """, ct);
+
+    internal static string Listener(string ip, string port) =>
+        ip == "ip" ? $"{OverlayAddresses.Router4}:{port}" : $"[{OverlayAddresses.Router6}]:{port}";
+
+    private static string To(string ip, string port) => $"{ip} to {Listener(ip, port)}";
+}

@@ -1,0 +1,38 @@
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>The network helper's loop that restarts the proxy, whether or not the daemon runs.</summary>
+internal static class ProxyWatchdog
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan UnusedInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Returns when cancelled.</summary>
+    internal static async Task RunAsync(string directory, HelperLog log, TimeProvider time, CancellationToken ct)
+    {
+        var (launcher, logged) = (new ProxyLauncher(directory, time), "");
+        while (!ct.IsCancellationRequested)
+        {
+            var isWanted = launcher.IsWanted;
+            try
+            {
+                if (isWanted)
+                    await launcher.RestartAsync(ct);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)
+            {
+                if (e.Message != logged)
+                    log.Write($"cannot restart the proxy: {e.Message}");
+                logged = e.Message;
+            }
+            catch (OperationCanceledException)
+            {
+                return;
+            }
+            await Task.Delay(isWanted ? Interval : UnusedInterval, time, ct)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+namespace Orchestrator.NodeAgent.Images;
+
+/// <summary>
+/// Why a node is short of disk space; empty if it is not. The texts contain no measurements, because each change is
+/// written to the Raft log.
+/// </summary>
+/// <param name="Pressure">unneeded images should be removed</param>
+/// <param name="Full">the node takes no new tasks</param>
+internal sealed record DiskCondition(string Pressure = "", string Full = "");
+
+/// <summary>Compares the free space of the node's directories with its thresholds.</summary>
+internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>> directories)
+{
+    /// <summary>A condition ends only this far above its threshold, so that it does not flap.</summary>
+    private const double Recovery = 1.1;
+
+    private const long FullInodes = 10_000;
+    private const long PressureFactor = 5;
+
+    private volatile DiskCondition _current = new();
+
+    public DiskCondition Current => _current;
+
+    public Func<string, DiskSpace?> Read { get; init; } = DiskSpace.Of;
+
+    public DiskCondition Measure()
+    {
+        var before = _current;
+        var full = FindShortage(options.MinFreeDisk, 1, before.Full.Length > 0);
+        var pressure = FindShortage(options.ImageGcFreeDisk, PressureFactor, before.Pressure.Length > 0);
+        var collects = options.ImageGcFreeDisk is { Percent: > 0, Bytes: > 0 };
+        return _current = new DiskCondition(pressure.Length == 0 && collects ? full : pressure, full);
+    }
+
+    /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>
+    public bool HasRoom(string directory, long bytes) =>
+        Read(directory) is not { } space || space.FreeBytes - bytes >= options.MinFreeDisk.BytesOf(space.TotalBytes);
+
+    private string FindShortage(FreeSpaceThreshold threshold, long inodeFactor, bool wasShort)
+    {
+        if (threshold is not { Percent: > 0, Bytes: > 0 })
+            return "";
+        var margin = wasShort ? Recovery : 1;
+        foreach (var directory in directories())
+        {
+            if (Read(directory) is not { } space)
+                continue;
+            var bytes = threshold.BytesOf(space.TotalBytes);
+            if (space.FreeBytes < bytes * margin)
+                return $"free space at {directory} fell below {Amounts.OfBytes(bytes)}";
+            var inodes = Math.Min(FullInodes, space.TotalInodes / 100) * inodeFactor;
+            // A file system without an inode limit may report an unsigned count that is negative as a long.
+            if (inodes > 0 && space.FreeInodes >= 0 && space.FreeInodes < inodes * margin)
+                return $"free inodes at {directory} fell below {inodes}";
+        }
+        return "";
+    }
+}

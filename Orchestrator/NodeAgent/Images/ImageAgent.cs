@@ -1,0 +1,149 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Streams;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Images;
+
+/// <summary>Serves the managers' requests for this node's images.</summary>
+/// <param name="refresh">makes the node measure its disks and describe itself again</param>
+internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage, RunnerTable runners, Action refresh)
+    : IDisposable
+{
+    private static readonly TimeSpan OperationTimeout = TimeSpan.FromHours(1);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Images.ImageAgent");
+
+    /// <summary>An export needs disk space for a whole image, so only one runs at a time.</summary>
+    private readonly SemaphoreSlim _export = new(1);
+
+    public StreamHandler? For(ImageStreamRequest request) =>
+        storage.Images is { } images && Enum.IsDefined(request.Operation)
+            ? (stream, ct) => ServeAsync(images, request, stream, ct)
+            : null;
+
+    public void Dispose() => _export.Dispose();
+
+    private async Task ServeAsync(
+        IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(OperationTimeout, agent.Clock);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        if (request.Operation == ImageOperation.Export)
+            await ExportAsync(images, request.Image, stream, limit.Token);
+        else
+            await ReplyAsync(stream, () => RunAsync(images, request, stream, limit.Token), ct);
+    }
+
+    private static async Task ReplyAsync(NodeStream stream, Func<Task<ImageReply>> run, CancellationToken ct)
+    {
+        ImageReply reply;
+        try
+        {
+            reply = await run();
+        }
+        catch (EndOfStreamException)
+        {
+            reply = new ImageReply { Error = "the transfer ended before the image was complete" };
+        }
+        catch (Exception e) when (e is RuntimeException or InvalidDataException or IOException)
+        {
+            reply = new ImageReply { Error = e.Message };
+        }
+        await FrameStream.WriteFrameAsync(stream, reply, ct);
+    }
+
+    private async Task<ImageReply> RunAsync(
+        IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
+    {
+        switch (request.Operation)
+        {
+            case ImageOperation.Probe:
+                var present = await images.CountPresentLayersAsync(request.Image, request.Layers, ct);
+                return new ImageReply { PresentLayers = present };
+            case ImageOperation.Import:
+                if (!await images.ImportAsync(request, stream, HasRoom, ct))
+                    return new ImageReply { Error = "the engine needs all layers", NeedsAllLayers = true };
+                LogReceived(request.Image);
+                RetryWaitingTasks();
+                refresh();
+                return new ImageReply();
+            case ImageOperation.Reject:
+                images.Reject(request.Image, request.Reason);
+                RetryWaitingTasks();
+                return new ImageReply();
+            case ImageOperation.Untag:
+                await images.UntagAsync(request.Image, ct);
+                return new ImageReply();
+            default:
+                return await PruneAsync(images, request, stream, ct);
+        }
+
+        bool HasRoom(long bytes) => images.Directories.All(directory => storage.Disks.HasRoom(directory, bytes));
+    }
+
+    private async Task<ImageReply> PruneAsync(
+        IImageStore images, ImageStreamRequest request, NodeStream stream, CancellationToken ct)
+    {
+        var needed = await FrameStream.ReadFrameAsync<NeededImages>(stream, FrameLimits.FromManager, ct)
+            ?? throw new EndOfStreamException();
+        var reply = await images.PruneAsync(
+            needed.Images.Concat(runners.Records().SelectMany(task => task.Assignment.Template.AllImages())),
+            request.MinAge,
+            isPushed => request.Operation == ImageOperation.Prune || storage.Disks.Measure().Pressure.Length > 0
+                || (isPushed && images.Pushed.Length > PushedImage.CollectAbove),
+            ct);
+        foreach (var image in reply.Removed)
+            LogRemoved(image);
+        refresh();
+        return reply;
+    }
+
+    private async Task ExportAsync(IImageStore images, string image, NodeStream stream, CancellationToken ct)
+    {
+        FileStream? scratch = null;
+        ImageExport? export = null;
+        await _export.WaitAsync(ct);
+        try
+        {
+            await ReplyAsync(stream, SaveAsync, ct);
+            if (export is null
+                || await FrameStream.ReadFrameAsync<ImageReply>(stream, ImageReply.MaxBytes, ct) is not { } receiver)
+                return;
+            foreach (var chunk in export.Encode(receiver.PresentLayers))
+                await stream.WriteAsync(chunk, ct);
+        }
+        finally
+        {
+            if (scratch is not null)
+                await scratch.DisposeAsync();
+            _export.Release();
+        }
+
+        async Task<ImageReply> SaveAsync()
+        {
+            var directory = agent.Options.DataDirectory;
+            var size = images.Pushed.FirstOrDefault(copy => copy.Reference == image)?.Size ?? 0;
+            // Filling this disk would stop the daemon. The engine's temporary copy may be on it too.
+            if (!storage.Disks.HasRoom(directory, 2 * size))
+                return new ImageReply { Error = $"{directory} has too little free space to export the image" };
+            scratch = ScratchFile.Create(directory);
+            export = await images.ExportAsync(image, scratch, ct);
+            return new ImageReply { Layers = export.Layers };
+        }
+    }
+
+    private void RetryWaitingTasks()
+    {
+        foreach (var runner in runners.All().Where(runner => runner.View.Task.Status.State <= TaskState.Preparing))
+            runner.Retry();
+    }
+
+    [LoggerMessage(LogLevel.Information, "received the pushed image {Image}")]
+    private partial void LogReceived(string image);
+
+    [LoggerMessage(LogLevel.Information, "removed the unneeded image {Image}")]
+    private partial void LogRemoved(string image);
+}

@@ -1,0 +1,34 @@
+using Orchestrator.Core.Names;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Images;
+
+/// <summary>A node's images and disks, which it reports to the managers as engine labels.</summary>
+internal sealed class NodeStorage
+{
+    public NodeStorage(AgentContext agent)
+    {
+        Images = (agent.Runtime as IImageRuntime)?.Images;
+        Disks = new DiskMonitor(agent.Options, () => [.. Images?.Directories ?? [], agent.Options.DataDirectory]);
+    }
+
+    /// <summary>Null for a runtime without images.</summary>
+    public IImageStore? Images { get; }
+
+    public DiskMonitor Disks { get; }
+
+    public NodeDescription AddTo(NodeDescription description)
+    {
+        var labels = PushedImage.WithoutLabels(description.EngineLabels)
+            .Remove(LabelNames.DiskPressure).Remove(LabelNames.DiskFull);
+        var disks = Disks.Current;
+        if (disks.Pressure.Length > 0)
+            labels = labels.Add(LabelNames.DiskPressure, disks.Pressure);
+        if (disks.Full.Length > 0)
+            labels = labels.Add(LabelNames.DiskFull, disks.Full);
+        if (Images is not null)
+            labels = labels.Add(PushedImage.SupportLabel, "true")
+                .SetItems(Images.Pushed.Take(PushedImage.MaxReported).Select(image => image.ToLabel()));
+        return description with { EngineLabels = labels };
+    }
+}

@@ -1,0 +1,144 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Transport;
+using Orchestrator.NodeAgent.Sessions;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Logs;
+
+/// <summary>
+/// Serves the log requests of managers that predate node streams. Each request gets an upload on the session's
+/// connection, which ends with the session.
+/// </summary>
+internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners)
+{
+    /// <summary>
+    /// Requests above the limit are told so; those above this many times the limit are not even told.
+    /// </summary>
+    private const int Overload = 2;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, OpenStream> _streams = new(StringComparer.Ordinal);
+    private readonly ILogger _log = agent.Loggers.For("Agents.Sessions.LogStreams");
+    private bool _closed;
+
+    public void Open(LogRequest request, ManagerConnection connection)
+    {
+        lock (_lock)
+        {
+            if (_closed || _streams.ContainsKey(request.RequestId))
+                return;
+            if (_streams.Count >= agent.Options.MaxStreams * Overload)
+            {
+                LogTooMany(_streams.Count, request.RequestId);
+                return;
+            }
+            var reader = _streams.Count < agent.Options.MaxStreams ? new TaskLogReader(agent, runners) : null;
+            var cancel = new CancellationTokenSource();
+            var call = new LogCall(request, connection, reader, agent.Clock);
+            _streams.Add(request.RequestId, new OpenStream(cancel, RunAsync(call, cancel)));
+        }
+    }
+
+    public void Cancel(string requestId)
+    {
+        lock (_lock)
+            _streams.GetValueOrDefault(requestId)?.Cancel.CancelSoon();
+    }
+
+    public async Task CloseAsync()
+    {
+        Task[] work;
+        lock (_lock)
+        {
+            _closed = true;
+            foreach (var stream in _streams.Values)
+                stream.Cancel.CancelSoon();
+            work = [.. _streams.Values.Select(stream => stream.Work)];
+        }
+        await Task.WhenAll(work);
+    }
+
+    private async Task RunAsync(LogCall call, CancellationTokenSource cancel)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            await call.RunAsync(agent.Now, cancel.Token);
+        }
+        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        {
+        }
+        catch (Exception e)
+        {
+            LogFailed(call.RequestId, e);
+        }
+        finally
+        {
+            lock (_lock)
+                _streams.Remove(call.RequestId);
+            cancel.Dispose();
+        }
+    }
+
+    private sealed record OpenStream(CancellationTokenSource Cancel, Task Work);
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "{Limit} log streams are already open: ignoring request {Request}")]
+    private partial void LogTooMany(int limit, string request);
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "log stream {Request} ended early")]
+    private partial void LogFailed(string request, Exception e);
+}
+
+/// <summary>One HTTP call that carries the lines of one log request.</summary>
+/// <param name="reader">null when too many are open already</param>
+internal sealed class LogCall(
+    LogRequest request, ManagerConnection connection, TaskLogReader? reader, TimeProvider clock)
+{
+    public string RequestId => request.RequestId;
+
+    /// <summary>Until the logs end or the manager ends the call.</summary>
+    public async Task RunAsync(DateTimeOffset now, CancellationToken ct)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var reading = new CancellationTokenSource();
+        var path = $"{ClusterPaths.Logs}/{Uri.EscapeDataString(request.RequestId)}";
+        var writing = Task.CompletedTask;
+        try
+        {
+            using var response = await connection.OpenAsync(
+                path,
+                (stream, unread) => writing = PushContent.EndFirstAsync(
+                    until => WriteAsync(stream, until), reading, unread, ended.Token),
+                EndAsync,
+                ct);
+            // The manager may answer long before it has read everything: it is done when its response ends.
+            await using var body = await response.Content.ReadAsStreamAsync(reading.Token);
+            await body.CopyToAsync(Stream.Null, reading.Token);
+        }
+        finally
+        {
+            await EndAsync();
+        }
+
+        async Task EndAsync()
+        {
+            await ended.CancelAsync();
+            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Task WriteAsync(Stream stream, CancellationToken until) => LogSender.SendAsync(
+            stream, new LogStreamRequest { Tasks = request.Tasks, Options = request.Options },
+            (task, lines, life) => ReadAsync(task, lines, now, life), clock, until);
+    }
+
+    private async Task ReadAsync(TaskId task, ChannelWriter<LogLine> lines, DateTimeOffset now, CancellationToken ct)
+    {
+        if (reader is not null)
+            await reader.ReadAsync(task, request.Options, lines, ct);
+        else
+            await lines.WriteAsync(TaskLogReader.Explanation(task, "this node has too many open log streams", now), ct);
+    }
+}

@@ -1,0 +1,139 @@
+using System.Text;
+using System.Threading.Channels;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Usage;
+
+namespace Orchestrator.NodeAgent.Logs;
+
+/// <summary>Reads the log of one task; where it cannot, one line says why.</summary>
+internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
+{
+    private readonly MemberLogReader _members = new(agent, runners);
+
+    public Task ReadAsync(TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        var members = options.SelectsContainers
+            ? runners.Find(task)?.View.Task.Assignment.Template.PodContainers().Select(one => one.Name).ToList() ?? []
+            : [];
+        return options.AllContainers && members.Count > 0
+            ? ReadAllAsync(task, [.. members, ""], options, output, ct)
+            : ReadOneAsync(task, members.Contains(options.Container) ? options.Container : "", options, output, ct);
+    }
+
+    private async Task ReadAllAsync(
+        TaskId task, string[] names, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Channel<LogLine>[] logs = [.. names.Select(_ => Channel.CreateBounded<LogLine>(LogSender.MaxWaiting))];
+        var reading = Task.WhenAll(names.Zip(
+            logs, (name, log) => log.Writer.EndWithAsync(ReadOneAsync(task, name, options, log.Writer, life.Token))));
+        try
+        {
+            var merge = LogSender.Merge(options.Follow, agent.Clock);
+            await foreach (var line in merge.ReadAsync([.. logs.Select(log => log.Reader)], life.Token))
+                await output.WriteAsync(line, ct);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await reading;
+        }
+    }
+
+    /// <param name="name">empty for the main container</param>
+    private async Task ReadOneAsync(
+        TaskId task, string name, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        try
+        {
+            if (options.Use)
+                await WriteUseAsync(task, output, ct);
+            else if (!await (name.Length > 0
+                    ? _members.ReadAsync(task, name, options, output, ct)
+                    : ReadMainAsync(task, options, output, ct))
+                && Absence(task, name, options) is { } reason)
+                await output.WriteAsync(Explanation(task, reason, agent.Now), ct);
+        }
+        catch (RuntimeException e)
+        {
+            await output.WriteAsync(Explanation(task, e.Message, agent.Now), ct);
+        }
+        catch (Exception e) when (e is IOException or HttpRequestException)
+        {
+            await output.WriteAsync(Explanation(task, $"the log ended early: {e.Message}", agent.Now), ct);
+        }
+    }
+
+    /// <returns>null when the task has no container</returns>
+    public async Task<TaskStats?> ReadStatsAsync(TaskId task, CancellationToken ct)
+    {
+        if (runners.Find(task)?.View.Task is not { ContainerId.Length: > 0 } record)
+            return null;
+        var stats = await PodUsage.ReadAsync(agent.Runtime, record, ct);
+        return new TaskStats { TaskId = task, ReadAt = agent.Now, Stats = stats };
+    }
+
+    /// <summary>Managers that predate node streams request statistics as a log line.</summary>
+    private async Task WriteUseAsync(TaskId task, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        if (await ReadStatsAsync(task, ct) is not { } reading)
+            return;
+        var text = RecordSerializer.Serialize(reading.Stats);
+        await output.WriteAsync(
+            new LogLine { TaskId = task, Stream = LogStream.Stdout, Timestamp = reading.ReadAt, Text = text }, ct);
+    }
+
+    /// <returns>false if there is no container, or that of a pod has never started</returns>
+    private async Task<bool> ReadMainAsync(
+        TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        var isPod = IsPod(task);
+        if (isPod && options.Follow)
+            await _members.WaitForMainAsync(task, ct);
+        if (await FindAsync(task, options.Follow, ct) is not { } container
+            || (isPod && container.State == ContainerState.Created))
+            return false;
+        await _members.ReadMainAsync(container, options, output, ct);
+        return true;
+    }
+
+    /// <returns>null if a missing container is no gap: a pod's containers start one after the other</returns>
+    private string? Absence(TaskId task, string name, LogOptions options) =>
+        !IsPod(task) ? "the task has no container on this node"
+        : options.AllContainers ? null
+        : name.Length > 0 ? $"container {name} has not started"
+        : "its main container has not started: use --all-containers to see the others";
+
+    private bool IsPod(TaskId task) => runners.Find(task)?.View.Task.Assignment.Template.Pod is not null;
+
+    private async Task<ContainerObservation?> FindAsync(TaskId task, bool waits, CancellationToken ct)
+    {
+        if (runners.Find(task) is not { } runner)
+            return null;
+        if (waits)
+            await runner.Contained.WaitAsync(ct);
+        var view = runner.View;
+        return view switch
+        {
+            { Seen: ContainerFinding.Seen seen } => await CompleteAsync(seen.Container, ct),
+            { Task.ContainerId.Length: > 0 } => await agent.Runtime.InspectAsync(view.Task.ContainerId, ct),
+            _ => null,
+        };
+    }
+
+    /// <summary>
+    /// What is known of a container that has just been created is not all: whether it has a terminal, say.
+    /// </summary>
+    private async Task<ContainerObservation?> CompleteAsync(ContainerObservation seen, CancellationToken ct) =>
+        seen.State == ContainerState.Created ? await agent.Runtime.InspectAsync(seen.ContainerId, ct) : seen;
+
+    public static LogLine Explanation(TaskId task, string reason, DateTimeOffset now) => new()
+    {
+        TaskId = task,
+        Stream = LogStream.System,
+        Timestamp = now,
+        Text = Encoding.UTF8.GetBytes($"no logs for task {task}: {reason}\n"),
+    };
+}

@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>
+/// The network namespaces of DNS clients whose queries are forwarded from within. Each entry is a symbolic link
+/// <c>OWNER@ADDRESS@HASH</c> to the namespace, in memory, so that it outlives the daemon and the helper.
+/// </summary>
+internal sealed class ClientNamespaces(string namesFile)
+{
+    private readonly string _directory = namesFile + ".namespaces";
+
+    /// <summary>By address of a process task: the path under which its namespace was last found.</summary>
+    private readonly ConcurrentDictionary<IPAddress, string> _located = new();
+
+    /// <param name="owner">id of the engine's endpoint, or of a process task</param>
+    /// <param name="path">of the namespace, which need not exist yet</param>
+    internal void Add(string owner, IPAddress address, string path)
+    {
+        Directory.CreateDirectory(_directory);
+        foreach (var stale in Entries($"*@{address}@*"))
+            File.Delete(stale);
+        File.CreateSymbolicLink(Path.Combine(_directory, $"{owner}@{address}@{StableHash.Of(path):x16}"), path);
+    }
+
+    /// <summary>The thread that creates a process task's namespace ends, so the namespace's identity is kept.</summary>
+    internal void Add(string owner, IPAddress address, int thread) => Add(
+        owner, address, IdentityOf($"/proc/{thread}/ns/net") ?? throw new IOException("the task's process has ended"));
+
+    internal ClientNamespace? Find(IPAddress address)
+    {
+        var found = Read(Entries($"*@{address}@*"));
+        if (found is null || Path.IsPathRooted(found.Path))
+            return found;
+        if (!_located.TryGetValue(address, out var path) || IdentityOf(path) != found.Path)
+            path = Directory.EnumerateDirectories("/proc").Select(process => $"{process}/ns/net")
+                .FirstOrDefault(candidate => IdentityOf(candidate) == found.Path);
+        return path is null ? null : found with { Path = _located[address] = path };
+    }
+
+    /// <returns>null when the owner had no entry</returns>
+    internal ClientNamespace? Remove(string owner)
+    {
+        var entries = Entries($"{owner}@*");
+        var removed = Read(entries);
+        foreach (var entry in entries)
+            File.Delete(entry);
+        return removed;
+    }
+
+    internal void Clear()
+    {
+        if (Directory.Exists(_directory))
+            Directory.Delete(_directory, recursive: true);
+    }
+
+    private ClientNamespace? Read(string[] entries) =>
+        entries is [var entry, ..] && new FileInfo(entry).LinkTarget is { } path
+            ? new(path, AddressOf(entry), [.. Entries($"*@{entry.Split('@')[^1]}").Select(AddressOf)])
+            : null;
+
+    /// <returns><c>net:[INODE]</c>; null when the process is gone</returns>
+    private static string? IdentityOf(string path) => new FileInfo(path).LinkTarget;
+
+    private static IPAddress AddressOf(string entry) => IPAddress.Parse(entry.Split('@')[^2]);
+
+    private string[] Entries(string pattern) =>
+        Directory.Exists(_directory) ? Directory.GetFileSystemEntries(_directory, pattern) : [];
+}
+
+/// <param name="Address">of the entry that was looked up</param>
+/// <param name="Addresses">of all entries for this namespace: an attached container has one per network</param>
+internal sealed record ClientNamespace(string Path, IPAddress Address, ImmutableArray<IPAddress> Addresses)
+{
+    /// <summary>It also has routes through an interface of another driver, such as a bridge.</summary>
+    /// <exception cref="NetworkException">the namespace is gone</exception>
+    internal bool HasEngineNetwork()
+    {
+        string[] routes = [];
+        NamespaceThread.Run(Path, () => routes = File.ReadAllLines("/proc/thread-self/net/route"));
+        return routes.Skip(1).DistinctBy(route => route.Split('\t')[0]).Count() > Addresses.Length;
+    }
+}

@@ -1,0 +1,129 @@
+using System.Globalization;
+using System.Net;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>What the cluster itself knows about a question, as a pure function.</summary>
+internal static class ClusterResolver
+{
+    /// <summary>Tasks come and go.</summary>
+    private const int TaskSeconds = 5;
+
+    /// <summary>A service keeps its address as long as it lives.</summary>
+    private const int VirtualSeconds = 600;
+
+    /// <summary>CNAME records in one response; more are taken for a loop.</summary>
+    private const int MaxAliases = 8;
+
+    private const int MailType = 15;
+    private const int AnyType = 255;
+
+    /// <param name="isStream">over TCP, where an answer may have any length</param>
+    internal static NamesDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isStream, Chance chance)
+    {
+        var bytes = message.Span;
+        if (bytes.Length < DnsQuery.HeaderBytes || DnsQuery.IsReply(bytes))
+            return default;
+        if (!DnsQuery.IsUsual(bytes))
+            return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.NotDone), null);
+        if (DnsQuery.Parse(message) is not { } query)
+            return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.Malformed), null);
+
+        var room = isStream ? ushort.MaxValue : query.Room;
+        if (!query.IsInternet || query.Name.Length == 0)
+            return Forward(origin, query);
+        if (query.Type is DnsReply.PointerType or AnyType && Reversed(query.Name) is { } address)
+            return NameLookup.NameOf(origin, address) is { } owner && DnsReply.Of(owner, TaskSeconds) is { } record
+                ? new NamesDecision(DnsReply.Answer(query, [record], room), null)
+                : Forward(origin, query);
+        return Resolve(origin, query, room, chance);
+    }
+
+    private static NamesDecision Resolve(DnsOrigin origin, DnsQuery query, int room, Chance chance)
+    {
+        var (name, chain) = (query.Name, ImmutableArray<DnsRecord>.Empty);
+        var found = NameLookup.Find(origin, name);
+        for (; found is { Alias.Length: > 0 }; found = NameLookup.Find(origin, name))
+        {
+            if (chain.Length == MaxAliases || DnsReply.Of(found.Alias, TaskSeconds, DnsReply.AliasType) is not { } next)
+                return Fail(query, DnsReply.Failed);
+            (name, chain) = (found.Alias, chain.Add(next with { Owner = chain.LastOrDefault()?.Data }));
+            if (query.Type is not (DnsReply.AddressType or DnsReply.Address6Type))
+                return new NamesDecision(DnsReply.Answer(query, chain, room), null);
+        }
+
+        var isInZone = NameLookup.IsInZone(origin, name);
+        if (found is not null && (Records(found, query.Type, chance) ?? (isInZone ? [] : null)) is { } records)
+            return new NamesDecision(
+                DnsReply.Answer(
+                    query, chain.Concat(records.Select(one => one with { Owner = chain.LastOrDefault()?.Data })), room),
+                null);
+        if (isInZone)
+            return Fail(query, DnsReply.Unknown);
+        var decision = Forward(origin, query);
+        if (chain.IsEmpty || decision.Elsewhere is null)
+            return decision;
+        var alias = new DnsAlias(query, chain, room);
+        return new NamesDecision(null, alias.TargetQuery()) { Alias = alias };
+    }
+
+    /// <summary>From an internal network, only servers that the client reaches itself may be queried.</summary>
+    private static NamesDecision Forward(DnsOrigin origin, DnsQuery query) =>
+        origin is { IsInternal: true, Namespace: null } ? Fail(query, DnsReply.Refused) : new(null, query);
+
+    private static NamesDecision Fail(DnsQuery query, int reason) =>
+        new(DnsReply.Fail(query.Message.Span, query, reason), null);
+
+    /// <returns>null for a type that the cluster does not serve</returns>
+    private static IEnumerable<DnsRecord>? Records(FoundName found, int type, Chance chance)
+    {
+        if (type == DnsReply.ServiceType)
+            return found.Endpoints?.Select(endpoint => DnsReply.Of(endpoint, TaskSeconds)).OfType<DnsRecord>();
+
+        // As in Docker, other types are forwarded: a host name may also be a public name, with TXT or CAA records.
+        // The empty answer for MX makes a mail client use the name's address (RFC 5321, section 5.1).
+        if (type is not (DnsReply.AddressType or DnsReply.Address6Type or MailType or AnyType))
+            return null;
+        var named = found.Addresses;
+
+        // A service name can be removed, or be hidden by another with the same DNS name.
+        var seconds = named.IsVirtual && found.Endpoints is null ? VirtualSeconds : TaskSeconds;
+        var texts = (type is DnsReply.AddressType or AnyType ? named.V4 : [])
+            .Concat(type is DnsReply.Address6Type or AnyType ? named.V6 : []);
+        return Shuffled([.. texts], chance).Select(text => DnsReply.Of(IPAddress.Parse(text), seconds));
+    }
+
+    /// <summary>The address in <c>5.1.0.10.in-addr.arpa</c>, or in the 32 digits before <c>ip6.arpa</c>.</summary>
+    private static IPAddress? Reversed(string name)
+    {
+        var parts = name.Split('.');
+        Array.Reverse(parts);
+        if (parts is ["arpa", "in-addr", .. { Length: 4 } bytes]
+            && bytes.All(part => byte.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out _)))
+            return new IPAddress([.. bytes.Select(part => byte.Parse(part, CultureInfo.InvariantCulture))]);
+        return parts is ["arpa", "ip6", .. { Length: 32 } digits]
+            && digits.All(digit => digit.Length == 1 && char.IsAsciiHexDigit(digit[0]))
+            ? new IPAddress(Convert.FromHexString(string.Concat(digits)))
+            : null;
+    }
+
+    /// <summary>Each task is the first one equally often; only as much is shuffled as is read.</summary>
+    private static IEnumerable<string> Shuffled(string[] texts, Chance chance)
+    {
+        for (var i = 0; i < texts.Length; i++)
+        {
+            var other = i + (int)(chance.Next() * (texts.Length - i));
+            (texts[i], texts[other]) = (texts[other], texts[i]);
+            yield return texts[i];
+        }
+    }
+}
+
+/// <summary>What to do with a message; nothing, when both are null.</summary>
+/// <param name="Reply">the cluster knows</param>
+/// <param name="Elsewhere">an upstream server may know</param>
+internal readonly record struct NamesDecision(byte[]? Reply, DnsQuery? Elsewhere)
+{
+    /// <summary>Set if <see cref="Elsewhere"/> is about the target of a CNAME record.</summary>
+    internal DnsAlias? Alias { get; init; }
+}

@@ -1,0 +1,80 @@
+using System.Collections.Concurrent;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>Installs and removes the <see cref="ResolverRedirect"/> of containers.</summary>
+internal sealed class ContainerResolvers(
+    NetworkPrograms programs, ClientNamespaces namespaces, HelperWork work, TimeProvider time)
+{
+    /// <summary>Well below the time that an engine takes to configure a new namespace and start its process.</summary>
+    private static readonly TimeSpan GuestPoll = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>Until the rules are in place, the engine forwards a task's queries to its gateway.</summary>
+    private static readonly TimeSpan TaskPoll = TimeSpan.FromMilliseconds(50);
+
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    /// <summary>Endpoints whose namespace does not exist yet.</summary>
+    private readonly ConcurrentDictionary<string, bool> _waiting = new(StringComparer.Ordinal);
+
+    /// <summary>
+    /// From version 28 on, and for a running container, the engine has created the namespace by now. Otherwise it does
+    /// so after this call returns, without another call.
+    /// </summary>
+    /// <param name="sandbox">path of the container's network namespace</param>
+    /// <exception cref="NetworkException">the rules cannot be installed</exception>
+    internal async Task JoinAsync(
+        string endpoint, string sandbox, Attachment attachment, DnsClient? client, CancellationToken ct)
+    {
+        if (client is not null)
+            namespaces.Add(endpoint, attachment.Address, sandbox);
+        var rules = ResolverRedirect.Add(attachment.Address, attachment.Gateway);
+        if (Exists(sandbox))
+            await programs.RunAsync(sandbox, ResolverRedirect.Command, rules, ct);
+        else
+            work.Begin(InstallLaterAsync(endpoint, sandbox, rules, client is { IsGuest: true } ? GuestPoll : TaskPoll));
+    }
+
+    internal async Task LeaveAsync(string endpoint, CancellationToken ct)
+    {
+        _waiting.TryRemove(endpoint, out _);
+        if (namespaces.Remove(endpoint) is not { } left)
+            return;
+        try
+        {
+            await programs.RunAsync(left.Path, ResolverRedirect.Command, ResolverRedirect.Remove(left.Address), ct);
+        }
+        catch (NetworkException)
+        {
+            // The rules went with the namespace.
+        }
+    }
+
+    private async Task InstallLaterAsync(string endpoint, string sandbox, string rules, TimeSpan poll)
+    {
+        _waiting[endpoint] = true;
+        var start = time.GetTimestamp();
+        while (_waiting.ContainsKey(endpoint) && !Exists(sandbox) && time.GetElapsedTime(start) < Limit)
+            await Task.Delay(poll, time, CancellationToken.None);
+        if (_waiting.TryRemove(endpoint, out _))
+            await programs.RunAsync(sandbox, ResolverRedirect.Command, rules, CancellationToken.None);
+    }
+
+    /// <summary>The engine creates an empty file, then mounts the namespace on it.</summary>
+    private static bool Exists(string sandbox)
+    {
+        if (!File.Exists(sandbox))
+            return false;
+        try
+        {
+            NamespaceThread.Run(sandbox, static () => { });
+            return true;
+        }
+        catch (NetworkException)
+        {
+            return false;
+        }
+    }
+}

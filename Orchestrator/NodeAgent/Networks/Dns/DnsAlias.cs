@@ -1,0 +1,57 @@
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>
+/// A response whose CNAME records lead out of the cluster. C libraries do not follow them, so the response must also
+/// have the addresses of the last target. Pure.
+/// </summary>
+/// <param name="Room">for the response, in bytes</param>
+internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain, int Room)
+{
+    private const int TypeToLength = 10;
+    private const int PointerBits = 0xc0;
+
+    /// <summary>The client's query, for the last target instead of its own name.</summary>
+    internal DnsQuery TargetQuery()
+    {
+        var message = Query.Message.Span;
+        return DnsQuery.Parse(
+            (byte[])[.. message[..DnsQuery.HeaderBytes], .. Chain[^1].Data, .. message[(Query.End - 4)..]])!;
+    }
+
+    /// <summary>The upstream server's own CNAME records are left out, because their names are compressed.</summary>
+    /// <param name="upstream">the response to <see cref="TargetQuery"/></param>
+    internal byte[] Complete(byte[] upstream)
+    {
+        var reason = upstream[3] & DnsReply.ReasonBits;
+        if (reason is not (0 or DnsReply.Unknown))
+            return DnsReply.Fail(Query.Message.Span, Query, reason);
+        var reply = DnsReply.Answer(Query, Chain.Concat(Addresses(upstream)), Room);
+        reply[2] |= (byte)(upstream[2] & DnsReply.CutBit);
+        reply[3] |= (byte)reason;
+        return reply;
+    }
+
+    /// <summary>Stops at the first malformed record.</summary>
+    private IEnumerable<DnsRecord> Addresses(byte[] reply)
+    {
+        var at = NameEnd(reply, DnsQuery.HeaderBytes) + 4;
+        for (var left = DnsQuery.Number(reply, 6); left > 0; left--)
+        {
+            at = NameEnd(reply, at);
+            if (at + TypeToLength > reply.Length)
+                yield break;
+            var (type, start) = (DnsQuery.Number(reply, at), at + TypeToLength);
+            var seconds = Math.Max((DnsQuery.Number(reply, at + 4) << 16) | DnsQuery.Number(reply, at + 6), 0);
+            at = start + DnsQuery.Number(reply, at + 8);
+            if (at <= reply.Length && type == Query.Type && at - start == (type == DnsReply.AddressType ? 4 : 16))
+                yield return new DnsRecord(type, seconds, reply[start..at]) { Owner = Chain[^1].Data };
+        }
+    }
+
+    private static int NameEnd(byte[] reply, int at)
+    {
+        while (at < reply.Length && reply[at] is > 0 and < PointerBits)
+            at += reply[at] + 1;
+        return at < reply.Length && reply[at] >= PointerBits ? at + 2 : at + 1;
+    }
+}

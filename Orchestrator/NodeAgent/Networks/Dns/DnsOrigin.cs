@@ -1,0 +1,33 @@
+using System.Net;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>The task or attached container that sent a query.</summary>
+/// <param name="Networks">in search order; empty for an unknown sender</param>
+internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, ClientNamespace? Namespace)
+{
+    /// <summary>Null unless the sender is a task in a stack or with a subdomain.</summary>
+    internal DnsCaller? Caller { get; init; }
+
+    /// <summary>Queries can carry data out of an internal network. An unknown sender may be on one.</summary>
+    internal bool IsInternal => Networks.All(network => network.Internal);
+
+    internal static DnsOrigin Of(DnsTable table, IPAddress sender, Func<IPAddress, ClientNamespace?> namespaceOf)
+    {
+        var client = table.Clients.GetValueOrDefault(sender.ToString());
+        var space = client is null ? null : namespaceOf(sender);
+
+        // An attached container joins each network separately: only its namespace ties its addresses together.
+        var networks = client is { IsGuest: true } && space is not null
+            ? space.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
+            : NetworksOf(sender);
+        return new DnsOrigin([.. networks], client, space)
+        {
+            Caller = table.Callers.GetValueOrDefault(sender.ToString()),
+        };
+
+        IEnumerable<NamedNetwork> NetworksOf(IPAddress address) =>
+            table.Askers.GetValueOrDefault(address.ToString(), [])
+                .Select(number => table.Networks.GetValueOrDefault(number)).OfType<NamedNetwork>();
+    }
+}

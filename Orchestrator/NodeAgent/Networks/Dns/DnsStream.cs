@@ -1,0 +1,39 @@
+using System.Buffers.Binary;
+using System.Net.Sockets;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>Messages over TCP: each behind its length.</summary>
+internal static class DnsStream
+{
+    /// <returns>null when the connection ends before a whole one</returns>
+    internal static async Task<byte[]?> ReadAsync(Socket socket, CancellationToken ct)
+    {
+        var length = new byte[2];
+        if (!await FillAsync(socket, length, ct))
+            return null;
+        var message = new byte[BinaryPrimitives.ReadUInt16BigEndian(length)];
+        return await FillAsync(socket, message, ct) ? message : null;
+    }
+
+    internal static async Task WriteAsync(Socket socket, byte[] message, CancellationToken ct)
+    {
+        var sent = new byte[message.Length + 2];
+        BinaryPrimitives.WriteUInt16BigEndian(sent, (ushort)message.Length);
+        message.CopyTo(sent, 2);
+        for (var at = 0; at < sent.Length;)
+            at += await socket.SendAsync(sent.AsMemory(at), ct);
+    }
+
+    private static async Task<bool> FillAsync(Socket socket, byte[] buffer, CancellationToken ct)
+    {
+        for (var at = 0; at < buffer.Length;)
+        {
+            var count = await socket.ReceiveAsync(buffer.AsMemory(at), ct);
+            if (count == 0)
+                return false;
+            at += count;
+        }
+        return true;
+    }
+}

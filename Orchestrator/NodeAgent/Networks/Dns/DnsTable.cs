@@ -1,0 +1,93 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>
+/// Who may ask for which names. The daemon replaces the file that holds it; the process that answers reads it again
+/// then.
+/// </summary>
+public sealed record DnsTable
+{
+    /// <summary>By the address of a task: the networks that it is on, by number, in search order.</summary>
+    public Dictionary<string, int[]> Askers { get; init; } = [];
+
+    /// <summary>By address: askers for which the host's name servers are not the upstream servers.</summary>
+    public Dictionary<string, DnsClient> Clients { get; set; } = [];
+
+    /// <summary>By address: tasks that are in a stack or have a subdomain.</summary>
+    public Dictionary<string, DnsCaller> Callers { get; set; } = [];
+
+    /// <summary>By a network's number.</summary>
+    public Dictionary<int, NamedNetwork> Networks { get; init; } = [];
+
+    /// <exception cref="FormatException">it is none</exception>
+    internal static DnsTable Read(Stream file)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(file, NameTableJson.Default.DnsTable) ?? new DnsTable();
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException(e.Message, e);
+        }
+    }
+}
+
+/// <summary>Where an asker's queries for names outside the cluster go.</summary>
+/// <param name="Servers">the service's <c>--dns</c> addresses</param>
+/// <param name="AsksEngine">the engine's resolver is first: it knows names on the engine's own networks</param>
+/// <param name="IsGuest">an attached container</param>
+public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
+
+/// <summary>The names of one network.</summary>
+public sealed record NamedNetwork
+{
+    /// <summary><c>NAME.NETWORK</c> means this one only.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>Who is on no other kind of network gets no answers from outside.</summary>
+    public bool Internal { get; init; }
+
+    /// <summary>By name in lower case: a service, an alias, <c>tasks.NAME</c>, a task.</summary>
+    public Dictionary<string, NamedAddresses> Names { get; init; } = [];
+
+    /// <summary>Of the plain names, as users write it; null if there are none.</summary>
+    public string? Namespace { get; init; }
+
+    /// <summary>By <c>DNSNAME.NAMESPACE</c>, in the order of preference; null if the node has none.</summary>
+    public Dictionary<string, DnsServiceName[]>? ServiceNames { get; init; }
+}
+
+/// <param name="Stack">empty outside of stacks</param>
+/// <param name="Self">null without a subdomain</param>
+public sealed record DnsCaller(string Stack, DnsSelf? Self);
+
+/// <summary>A task's own full name, which it resolves whether it is ready or not.</summary>
+/// <param name="Name"><c>HOST.SUBDOMAIN.NAMESPACE</c></param>
+public sealed record DnsSelf(string Name, NamedAddresses Addresses);
+
+/// <param name="Hosts">its tasks, by host name</param>
+/// <param name="ExternalName">the target of its CNAME record; empty if it has none</param>
+public sealed record DnsServiceName(
+    string Stack, NamedAddresses Addresses, Dictionary<string, DnsHost> Hosts, DnsPort[] Ports, string ExternalName);
+
+/// <param name="IsListed">it has SRV records</param>
+/// <param name="HasSubdomain">the service name is its subdomain, so reverse lookups prefer it</param>
+public sealed record DnsHost(NamedAddresses Addresses, bool IsListed, bool HasSubdomain);
+
+/// <param name="Label"><c>_NAME._PROTOCOL</c></param>
+public sealed record DnsPort(string Label, int Number);
+
+/// <summary>What a name stands for.</summary>
+/// <param name="V4">IPv4 addresses</param>
+/// <param name="V6">IPv6 addresses</param>
+/// <param name="IsVirtual">it stays as long as the service does</param>
+/// <param name="IsTask">the name of one task: what its address is called</param>
+/// <param name="IsService">the name or an alias of a service, which also resolves with its namespace</param>
+public sealed record NamedAddresses(
+    string[] V4, string[] V6, bool IsVirtual = false, bool IsTask = false, bool IsService = false);
+
+[JsonSerializable(typeof(DnsTable))]
+internal sealed partial class NameTableJson : JsonSerializerContext;

@@ -1,0 +1,176 @@
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>Who may ask for which names on this node, as the cluster is.</summary>
+internal static class DnsTables
+{
+    /// <param name="networks">those that tasks of this node are on</param>
+    /// <param name="joining">networks of tasks that are about to start here</param>
+    internal static DnsTable Of(
+        NetworkView view, IEnumerable<RoutedNetwork> networks, IEnumerable<TaskNetworks> joining)
+    {
+        var carried = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
+        var table = new DnsTable();
+        var shared = new SharedNetworkNames(table, view);
+        var backends = view.Names.IsEmpty ? null : new NameBackends(view);
+        foreach (var network in carried.Values)
+            table.Networks[network.Number] = new NamedNetwork
+            {
+                Name = network.Name.ToLowerInvariant(),
+                Internal = network.Internal,
+                Names = network.IsShared
+                    ? shared.QualifiedOn(network)
+                    : NamesOn(network, view.Services.Values, view.Tasks.Values),
+                Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
+                ServiceNames = backends is null ? null : ServiceNameRecords.On(network, view, backends),
+            };
+
+        // Older managers do not send these settings.
+        var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
+            task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.ForeignDriver.Length > 0),
+            task.IsGuest));
+        foreach (var task in joining)
+            AddAsker(
+                task.Networks.Select(joined => new NetworkAddress
+                {
+                    Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
+                }),
+                stack: "", space: null, task.IsGuest, prepared[task.Task]);
+
+        // The managers' rows come last: a task that has ended is still among the joining, and its address is reused.
+        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
+        {
+            var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
+            AddAsker(
+                task.Addresses, stack, task.Namespace, task.IsGuest,
+                prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsGuest));
+            var caller = new DnsCaller(backends is null ? "" : stack, SelfOf(task, carried));
+            if (caller is not { Stack: "", Self: null })
+                foreach (var text in task.Addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
+                    table.Callers[text] = caller;
+        }
+        return table;
+
+        void AddAsker(
+            IEnumerable<NetworkAddress> addresses, string stack, string? space, bool isGuest, DnsClient? client)
+        {
+            var on = addresses.Where(address => carried.ContainsKey(address.Network)).ToArray();
+            var numbers = on.Select(address => carried[address.Network])
+                .OrderByDescending(network => stack.Length > 0 && network.Stack == stack)
+                .Select(network => shared.NumberOf(network, isGuest ? network.Namespace : space)).ToArray();
+            foreach (var text in on.SelectMany(at => new[] { at.Address, at.Address6 }).Where(text => text.Length > 0))
+            {
+                table.Askers[text] = numbers;
+                if (client is null)
+                    table.Clients.Remove(text);
+                else
+                    table.Clients[text] = client;
+            }
+        }
+    }
+
+    /// <summary>With its address on the first of its networks, as in its hosts file.</summary>
+    private static DnsSelf? SelfOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> carried) =>
+        task is { Subdomain.Length: > 0, Addresses: [var address, ..] }
+        && carried.TryGetValue(address.Network, out var network)
+            ? new DnsSelf(
+                $"{ServiceNameRecords.HostOf(task, address)}.{task.Subdomain.ToLowerInvariant()}."
+                    + Namespaces.FromStored(task.Namespace),
+                Named([address], network))
+            : null;
+
+    /// <summary>Compose files often list 127.0.0.11 among their servers, which is this server itself.</summary>
+    private static DnsClient? ClientOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isGuest) =>
+        servers.IsEmpty && !hasEngineNetwork && !isGuest
+            ? null
+            : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isGuest, isGuest);
+
+    internal static Dictionary<string, NamedAddresses> NamesOn(
+        RoutedNetwork network, IEnumerable<RoutedService> services, IEnumerable<RoutedTask> candidates)
+    {
+        var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
+
+        // What shares a network only because it publishes ports has no names there.
+        if (network.Ingress)
+            return names;
+        var tasks = candidates
+            .Select(task => (Task: task, Address: task.Addresses.FirstOrDefault(at => at.Network == network.Id)))
+            .Where(pair => pair.Address is not null)
+            .ToArray();
+        foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsGuest).OrderBy(pair => Rank(pair.Task)))
+        {
+            names.TryAdd(task.Name.ToLowerInvariant(), Named([address!], network, isTask: true));
+
+            // What a template calls it, {{.Task.Name}}, and the engine its container.
+            names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Named([address!], network));
+        }
+
+        var idle = new List<(string Name, NetworkAddress Address)>();
+        var byService = tasks.ToLookup(pair => pair.Task.Service);
+        foreach (var service in services)
+            foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
+            {
+                var own = byService[service.Id]
+                    .Where(pair => pair.Task.Serves || (service.PublishesNotReady && pair.Task.IsWanted))
+                    .Select(pair => pair.Address!).ToArray();
+                var isVirtual = endpoint.Address.Length > 0;
+                var isIdle = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
+                var virtualIp = new NetworkAddress
+                {
+                    Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6,
+                };
+                var addresses = isVirtual
+                    ? Named(isIdle ? [] : [virtualIp], network, isVirtual: true)
+                    : Named(own, network);
+                foreach (var name in endpoint.Aliases.Prepend(service.Name)
+                    .Select(name => name.ToLowerInvariant()).Distinct())
+                {
+                    Add(name, addresses with { IsService = true });
+                    if (isIdle)
+                        idle.Add((name, virtualIp));
+                    Add($"tasks.{name}", Named(own, network));
+                }
+            }
+
+        // A service's name hides a host name, which would bypass its load balancer.
+        var hosts = tasks.Where(pair => !pair.Task.IsGuest)
+            .SelectMany(pair => pair.Task.Aliases, (pair, alias) => (Alias: alias, Owner: pair))
+            .GroupBy(host => host.Alias.ToLowerInvariant(), host => host.Owner);
+        foreach (var host in hosts)
+        {
+            var best = host.Min(pair => Rank(pair.Task));
+            names.TryAdd(
+                host.Key, Named(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address!), network));
+        }
+
+        foreach (var (guest, address) in tasks.Where(pair => pair.Task is { IsGuest: true, Name.Length: > 0 }))
+        {
+            Add(guest.Name.ToLowerInvariant(), Named([address!], network, isTask: true));
+            foreach (var alias in guest.Aliases)
+                Add(alias.ToLowerInvariant(), Named([address!], network));
+        }
+
+        // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
+        foreach (var unserved in idle.ToLookup(entry => entry.Name, entry => entry.Address))
+            if (names[unserved.Key] is { V4: [], V6: [] } empty)
+                names[unserved.Key] = Named(unserved, network, empty.IsVirtual) with { IsService = true };
+        return names;
+
+        // Services and attached containers may share an alias. Its addresses then change with their tasks.
+        void Add(string name, NamedAddresses addresses) => names[name] =
+            names.TryGetValue(name, out var others)
+                ? new NamedAddresses(
+                    [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
+                    IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
+                : addresses;
+    }
+
+    /// <summary>Of tasks with one name, such as a task and its replacement, the lowest rank is meant.</summary>
+    internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsWanted ? 1 : 2;
+
+    internal static NamedAddresses Named(
+        IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>
+        new(
+            [.. addresses.Select(address => address.Address).Where(text => text.Length > 0)],
+            [.. addresses.Select(address => address.Address6).Where(text => text.Length > 0 && !network.HidesIpv6)],
+            isVirtual, isTask);
+}

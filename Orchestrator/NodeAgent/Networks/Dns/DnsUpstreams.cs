@@ -1,0 +1,39 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>Chooses the servers for a name that is not the cluster's.</summary>
+/// <param name="engine">the engine's settings; null on a host whose tasks are processes</param>
+internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>? engine)
+{
+    internal async Task<byte[]> AskAsync(DnsOrigin origin, DnsQuery query, bool isStream, CancellationToken ct)
+    {
+        var servers = DnsServers.Parse(origin.Client?.Servers ?? []);
+
+        // A query sent from the client's namespace can be routed back here. The second time it leaves from the host.
+        if (origin is { Client: { } client, Namespace: { } space } && !forwarder.HasSent(query))
+        {
+            if (client.AsksEngine && (!origin.IsInternal || space.HasEngineNetwork())
+                && await forwarder.AskEngineAsync(space.Path, query, isStream, ct) is { } reply)
+                return reply;
+
+            // IPv6 servers are queried from the host, which the isolation of an internal network does not cover.
+            if (origin.IsInternal)
+                servers = servers.RemoveAll(server => server.AddressFamily != AddressFamily.InterNetwork);
+            if (!servers.IsEmpty)
+                return await forwarder.AskAsync(servers, space.Path, query, isStream, ct);
+        }
+        if (origin.IsInternal)
+            return DnsReply.Fail(query.Message.Span, query, DnsReply.Refused);
+
+        // A client's loopback is not the host's.
+        servers = servers.RemoveAll(server => IPAddress.IsLoopback(server.Address));
+        if (servers.IsEmpty && engine is not null)
+            servers = DnsServers.Parse(engine.Current.Nameservers);
+        return servers.IsEmpty
+            ? await forwarder.AskAsync(query, isStream, ct)
+            : await forwarder.AskAsync(servers, space: "", query, isStream, ct);
+    }
+}

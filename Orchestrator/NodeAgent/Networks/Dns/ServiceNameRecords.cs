@@ -1,0 +1,47 @@
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Dns;
+
+/// <summary>Derives the DNS data of service names. Pure.</summary>
+internal static class ServiceNameRecords
+{
+    /// <inheritdoc cref="NamedNetwork.ServiceNames"/>
+    internal static Dictionary<string, DnsServiceName[]> On(
+        RoutedNetwork network, NetworkView view, NameBackends backends) =>
+        view.Names.Values.Where(name => name.Spec.Network == network.Id)
+            .OrderByDescending(name => name.Spec.Name.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase))
+            .ThenBy(name => name.CreatedAt)
+            .GroupBy(name => $"{name.Spec.DnsName.ToLowerInvariant()}.{Namespaces.FromStored(name.Namespace)}")
+            .ToDictionary(same => same.Key, same => same.Select(name => Of(name, network, backends)).ToArray());
+
+    /// <summary>Its host name is its last alias. Until it has one, its address stands in, as in Kubernetes.</summary>
+    internal static string HostOf(RoutedTask task, NetworkAddress address) =>
+        task.Aliases.LastOrDefault()?.ToLowerInvariant() ?? address.Address.Replace('.', '-');
+
+    private static DnsServiceName Of(RoutedName name, RoutedNetwork network, NameBackends backends)
+    {
+        var tasks = backends.TasksOf(name).ToArray();
+        var hosts = tasks.Where(task => task.IsPublished || name.Spec.PublishNotReady)
+            .GroupBy(task => HostOf(task.Task, task.Address))
+            .ToDictionary(same => same.Key, same =>
+            {
+                var best = same.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
+                var subdomain = best.First().Task.Subdomain;
+                return new DnsHost(
+                    DnsTables.Named(best.Select(task => task.Address), network), best.First().IsPublished,
+                    subdomain.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
+            });
+        return new DnsServiceName(
+            name.Stack,
+            name.Address is { } address
+                ? DnsTables.Named([address], network, isVirtual: true)
+                : DnsTables.Named(tasks.Where(task => task.IsPublished).Select(task => task.Address), network),
+            hosts,
+            [
+                .. name.Spec.Ports.Select(port => new DnsPort(
+                    $"_{port.Name.ToLowerInvariant()}._{ProtocolName.Of(port.Protocol)}",
+                    name.Spec.Headless ? port.TargetPort : port.Port)),
+            ],
+            name.Spec.ExternalName.TrimEnd('.').ToLowerInvariant());
+    }
+}

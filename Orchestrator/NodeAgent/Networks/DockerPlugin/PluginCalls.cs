@@ -1,0 +1,200 @@
+using System.Net.NetworkInformation;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Core.Names;
+using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
+
+/// <summary>
+/// The calls of Docker's remote network driver. It has no state: how a container joins stands in the options that the
+/// daemon gave it, and then in the alias of its interface.
+/// </summary>
+internal sealed class PluginCalls(
+    Connector connector, HelperFile<DnsTable> names, PluginGuests guests, ContainerResolvers resolvers, HelperLog log)
+{
+    /// <summary>The daemon starts a container again whose engine passed this on.</summary>
+    private const string TryAgain = "swarmnet: try again: ";
+
+    private const int ToGateway = 0;
+    private const int OnLink = 1;
+
+    /// <summary>The engine's ids are 64 characters of hexadecimal.</summary>
+    private const int ShortestId = 12;
+
+    /// <returns>null when there is no such call</returns>
+    internal async Task<string?> AnswerAsync(PluginRequest request, CancellationToken ct)
+    {
+        try
+        {
+            return (await DecideAsync(request, ct))?.ToJsonString();
+        }
+        catch (PluginException e)
+        {
+            return Refuse(e.Message);
+        }
+        catch (Exception e) when (e is NetworkException or IOException)
+        {
+            return Refuse(TryAgain + e.Message);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            // An engine that lost our answer may repeat its call without the body.
+            return Refuse($"the {request.Path} request lacks required data: {e.Message}");
+        }
+
+        string Refuse(string error)
+        {
+            log.Write($"{request.Path}: {error}");
+            return new JsonObject { ["Err"] = error }.ToJsonString();
+        }
+    }
+
+    private async Task<JsonObject?> DecideAsync(PluginRequest request, CancellationToken ct)
+    {
+        switch (request.Path)
+        {
+            case "/Plugin.Activate":
+                return new JsonObject { ["Implements"] = new JsonArray("NetworkDriver") };
+            case "/NetworkDriver.GetCapabilities":
+                return new JsonObject { ["Scope"] = "local", ["ConnectivityScope"] = "global" };
+            case "/NetworkDriver.CreateEndpoint":
+                return await CreateEndpointAsync(Body(request), ct);
+            case "/NetworkDriver.Join":
+                return await JoinAsync(Body(request), ct);
+            case "/NetworkDriver.DeleteEndpoint":
+                var endpoint = Endpoint(Body(request));
+                await resolvers.LeaveAsync(endpoint, ct);
+                await connector.LeaveAsync(endpoint, ct);
+                guests.Leave(endpoint);
+                return [];
+            case "/NetworkDriver.EndpointOperInfo":
+                return new JsonObject { ["Value"] = new JsonObject() };
+            case "/NetworkDriver.CreateNetwork" or "/NetworkDriver.DeleteNetwork" or "/NetworkDriver.Leave"
+                or "/NetworkDriver.AllocateNetwork" or "/NetworkDriver.FreeNetwork"
+                or "/NetworkDriver.ProgramExternalConnectivity" or "/NetworkDriver.RevokeExternalConnectivity"
+                or "/NetworkDriver.DiscoverNew" or "/NetworkDriver.DiscoverDelete":
+                return [];
+            default:
+                return null;
+        }
+    }
+
+    private async Task<JsonObject> CreateEndpointAsync(JsonElement call, CancellationToken ct)
+    {
+        var endpoint = Endpoint(call);
+        var wished = call.TryGetProperty("Interface", out var given) ? Text(given, "MacAddress") : "";
+        var chosen = wished.Length > 0 && PhysicalAddress.TryParse(wished, out var address) ? address : null;
+        var isTask = call.TryGetProperty("Options", out var options)
+            && Text(options, LabelNames.AttachOption).Length > 0;
+        var attachment = isTask
+            ? Own(Text(options, LabelNames.AttachOption))
+            : await guests.JoinAsync(endpoint, Text(call, "NetworkID"), ct);
+        string mac;
+        try
+        {
+            mac = await connector.JoinAsync(endpoint, attachment, chosen, ct);
+        }
+        catch (NetworkException) when (!isTask)
+        {
+            guests.Leave(endpoint);
+            throw;
+        }
+
+        var made = new JsonObject { ["Address"] = $"{attachment.Address}/32" };
+        if (attachment.Address6 is not null)
+            made["AddressIPv6"] = $"{attachment.Address6}/128";
+
+        // The engine refuses an answer to what it has decided itself.
+        if (chosen is null)
+            made["MacAddress"] = mac;
+        return new JsonObject { ["Interface"] = made };
+    }
+
+    /// <summary>
+    /// The address of a task that ended may be another one's: its container cannot be started by hand.
+    /// </summary>
+    private Attachment Own(string text)
+    {
+        var attachment = Attachment.Parse(text)
+            ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
+        if (!names.Current.Askers.ContainsKey(attachment.Address.ToString()))
+            throw new PluginException(
+                $"the address {attachment.Address} no longer belongs to this container: its task has ended; swarmnet "
+                + "starts a new task if the service needs one");
+        return attachment;
+    }
+
+    private async Task<JsonObject> JoinAsync(JsonElement call, CancellationToken ct)
+    {
+        var endpoint = Endpoint(call);
+        if (await connector.FindAsync(endpoint, ct) is not { } attachment)
+            throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
+        var origin = DnsOrigin.Of(names.Current, attachment.Address, _ => null);
+        if (attachment.IsGate && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
+            await resolvers.JoinAsync(endpoint, sandbox, attachment, origin.Client, ct);
+
+        List<JsonNode> routes =
+        [
+            Route($"{attachment.Gateway}/32", OnLink),
+            .. attachment.ExtraSubnets.Prepend(attachment.Subnet)
+                .Select(subnet => Route($"{subnet}", ToGateway, $"{attachment.Gateway}")),
+        ];
+        if (attachment.Gateway6 is not null)
+        {
+            routes.Add(Route($"{attachment.Gateway6}/128", OnLink));
+            routes.Add(Route($"{attachment.Subnet6}", ToGateway, $"{attachment.Gateway6}"));
+        }
+
+        var answer = new JsonObject
+        {
+            ["InterfaceName"] = new JsonObject
+            {
+                ["SrcName"] = VethPair.InnerName(endpoint), ["DstPrefix"] = "eth",
+            },
+            ["StaticRoutes"] = new JsonArray([.. routes]),
+        };
+
+        // The engine publishes ports through the network with the default route only. Without a gateway from us it
+        // keeps the container's bridge for that, or adds docker_gwbridge, as it does in Swarm mode.
+        if (origin.Client is { IsGuest: true })
+            answer["DisableGatewayService"] = origin.IsInternal;
+        else if (!attachment.IsGate)
+            answer["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own
+        else
+        {
+            answer["Gateway"] = attachment.Gateway.ToString();
+            if (attachment.Gateway6 is not null)
+                answer["GatewayIPv6"] = attachment.Gateway6.ToString();
+        }
+        return answer;
+    }
+
+    private static JsonObject Route(string destination, int kind, string? hop = null)
+    {
+        var route = new JsonObject { ["Destination"] = destination, ["RouteType"] = kind };
+        if (hop is not null)
+            route["NextHop"] = hop;
+        return route;
+    }
+
+    private static JsonElement Body(PluginRequest request)
+    {
+        using var document = JsonDocument.Parse(request.Body);
+        return document.RootElement.Clone();
+    }
+
+    private static string Endpoint(JsonElement call)
+    {
+        var id = Text(call, "EndpointID");
+        return id.Length >= ShortestId && id.All(char.IsAsciiLetterOrDigit)
+            ? id
+            : throw new PluginException($"'{id}' is not a valid endpoint ID");
+    }
+
+    private static string Text(JsonElement item, string name) =>
+        item.ValueKind == JsonValueKind.Object && item.TryGetProperty(name, out var value)
+            && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
+}

@@ -1,0 +1,88 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+
+namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
+
+/// <summary>A call of the engine, as HTTP/1.1.</summary>
+internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
+{
+    /// <summary>Of a whole request, in bytes; real ones have some hundred.</summary>
+    internal const int MostBytes = 1 << 20;
+
+    private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
+
+    /// <param name="received">all that came so far</param>
+    /// <returns>null when more is to come</returns>
+    /// <exception cref="FormatException">it is no request, whatever may come</exception>
+    internal static PluginRequest? Parse(ReadOnlySpan<byte> received)
+    {
+        if (received.Length > MostBytes)
+            throw new FormatException("the request is too long");
+        var end = received.IndexOf("\r\n\r\n"u8);
+        if (end < 0)
+            return null;
+        var lines = Encoding.Latin1.GetString(received[..end]).Split("\r\n");
+        if (lines[0].Split(' ') is not [_, ['/', ..] path, ['H', 'T', 'T', 'P', ..]])
+            throw new FormatException("the first line is not a valid HTTP request line");
+        var rest = received[(end + 4)..];
+        var body = Header("Transfer-Encoding") is { } encoding
+            ? encoding.Equals("chunked", StringComparison.OrdinalIgnoreCase)
+                ? Chunks(rest)
+                : throw new FormatException($"the transfer encoding {encoding} is unknown")
+            : Counted(rest, Header("Content-Length") ?? "0");
+        return body is null ? null : new PluginRequest(path, body);
+
+        string? Header(string name) => lines.Skip(1)
+            .Select(line => line.Split(':', 2))
+            .Where(parts => parts.Length == 2 && parts[0].Equals(name, StringComparison.OrdinalIgnoreCase))
+            .Select(parts => parts[1].Trim())
+            .FirstOrDefault();
+    }
+
+    private static byte[]? Counted(ReadOnlySpan<byte> rest, string length)
+    {
+        if (!int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > MostBytes)
+            throw new FormatException($"the content length {length} is not valid");
+        return rest.Length < count ? null : rest[..count].ToArray();
+    }
+
+    private static byte[]? Chunks(ReadOnlySpan<byte> rest)
+    {
+        var body = new List<byte>();
+        while (Line(ref rest) is { } size)
+        {
+            if (!Utf8Parser.TryParse(size, out int count, out var used, 'x') || count < 0 || count > MostBytes
+                || (used < size.Length && size[used] is not ((byte)';' or (byte)' ')))
+                throw new FormatException("the length of a chunk is not valid");
+            if (count == 0)
+                return Trailer(rest) ? [.. body] : null;
+            if (rest.Length < count + LineEnd.Length)
+                return null;
+            if (!rest[count..].StartsWith(LineEnd))
+                throw new FormatException("a chunk is longer than its declared length");
+            body.AddRange(rest[..count]);
+            rest = rest[(count + LineEnd.Length)..];
+        }
+        return null;
+    }
+
+    /// <returns>whether all lines after the last chunk are there</returns>
+    private static bool Trailer(ReadOnlySpan<byte> rest)
+    {
+        while (Line(ref rest) is { } line)
+            if (line.Length == 0)
+                return true;
+        return false;
+    }
+
+    private static byte[]? Line(ref ReadOnlySpan<byte> rest)
+    {
+        var end = rest.IndexOf(LineEnd);
+        if (end < 0)
+            return null;
+        var line = rest[..end].ToArray();
+        rest = rest[(end + LineEnd.Length)..];
+        return line;
+    }
+}

@@ -1,0 +1,80 @@
+using System.Net.Sockets;
+using System.Text;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+
+namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
+
+/// <summary>
+/// Serves the engine's calls over a unix socket. A web server that does more costs ten times the memory, and this
+/// process is on every node.
+/// </summary>
+internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvider time)
+{
+    private const int PieceBytes = 8 * 1024;
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    /// <summary>Until cancelled; who has connected by then is still served, and counts as work.</summary>
+    internal async Task RunAsync(Socket listener, CancellationToken ct)
+    {
+        try
+        {
+            while (true)
+                work.Begin(ServeAsync(await listener.AcceptAsync(ct)));
+        }
+        catch (OperationCanceledException)
+        {
+            while (listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
+                work.Begin(ServeAsync(await listener.AcceptAsync(CancellationToken.None)));
+        }
+    }
+
+    /// <summary>One call a connection: an engine never finds one closed that it means to use again.</summary>
+    private async Task ServeAsync(Socket connection)
+    {
+        using var patience = new CancellationTokenSource(Patience, time);
+        using (connection)
+            await connection.SendAsync(await AnswerAsync(connection, patience.Token), patience.Token);
+    }
+
+    private async Task<byte[]> AnswerAsync(Socket connection, CancellationToken ct)
+    {
+        try
+        {
+            if (await ReceiveAsync(connection, ct) is not { } request)
+                return [];
+            return await calls.AnswerAsync(request, ct) is { } answer
+                ? Response("200 OK", answer)
+                : Response("404 Not Found", "{\"Err\":\"this driver does not support this call\"}");
+        }
+        catch (FormatException e)
+        {
+            return Response("400 Bad Request", e.Message);
+        }
+    }
+
+    /// <returns>null when the connection ended before a whole request</returns>
+    private static async Task<PluginRequest?> ReceiveAsync(Socket connection, CancellationToken ct)
+    {
+        var received = new byte[PieceBytes];
+        var length = 0;
+        while (true)
+        {
+            var count = await connection.ReceiveAsync(received.AsMemory(length), ct);
+            if (count == 0)
+                return null;
+            length += count;
+            if (PluginRequest.Parse(received.AsSpan(0, length)) is { } request)
+                return request;
+            if (length == received.Length)
+                Array.Resize(ref received, length * 2);
+        }
+    }
+
+    private static byte[] Response(string status, string body)
+    {
+        var content = Encoding.UTF8.GetBytes(body);
+        var head = $"HTTP/1.1 {status}\r\nContent-Type: application/vnd.docker.plugins.v1.2+json\r\n"
+            + $"Content-Length: {content.Length}\r\nConnection: close\r\n\r\n";
+        return [.. Encoding.ASCII.GetBytes(head), .. content];
+    }
+}

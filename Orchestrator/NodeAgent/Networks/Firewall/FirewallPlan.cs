@@ -1,0 +1,101 @@
+using System.Text.RegularExpressions;
+
+namespace Orchestrator.NodeAgent.Networks.Firewall;
+
+/// <summary>
+/// The <c>iptables</c> commands that add or remove swarmnet's rules, given the output of <c>iptables -S</c>. Pure.
+/// </summary>
+internal static partial class FirewallPlan
+{
+    private const string Input = "INPUT";
+    private const string Forward = "FORWARD";
+
+    /// <summary>Belongs to the host's owner. Earlier releases put their rules there.</summary>
+    private const string DockerUser = "DOCKER-USER";
+
+    private const string AcceptOutbound = "-i sn0 -j ACCEPT";
+    private const string AcceptInbound = "-o sn0 -j ACCEPT";
+    private const string AcceptReplies = "-o sn0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT";
+    private const string DropInbound = "! -i sn0 -o sn0 -m conntrack --ctstate NEW -j DROP";
+
+    /// <summary>Spelled as iptables lists them. The order of those that are used together does not matter.</summary>
+    private static readonly ImmutableArray<string> Ours = [AcceptOutbound, AcceptInbound, AcceptReplies, DropInbound];
+
+    private static readonly ImmutableArray<string> Accepts = [AcceptOutbound, AcceptInbound];
+
+    /// <summary>A misplaced rule is deleted only after its replacement is in place, so no packet is lost.</summary>
+    /// <param name="innerPort">UDP port that receives the tunnel's decrypted packets; 0: no tunnel</param>
+    internal static IEnumerable<string> Open(string[] listing, bool isIpv6, string tunnel, int innerPort)
+    {
+        var forward = RulesOf(listing, Forward);
+        var position = PositionIn(forward);
+        var wanted = ForwardRules(listing, isIpv6);
+        foreach (var rule in wanted.Except(forward.Skip(position)))
+            yield return $"-I {Forward} {position + 1} {rule}";
+
+        // -D deletes the first match, which is the misplaced one.
+        foreach (var (index, rule) in forward.Index())
+            if (Ours.Contains(rule) && (index < position || !wanted.Contains(rule)))
+                yield return $"-D {Forward} {rule}";
+        foreach (var accept in RulesOf(listing, DockerUser).Where(Accepts.Contains))
+            yield return $"-D {DockerUser} {accept}";
+
+        var fromTunnel = $"{FromTunnel(tunnel)}{innerPort} -j ACCEPT";
+        if (innerPort > 0 && Filters(listing, Input) && !RulesOf(listing, Input).Contains(fromTunnel))
+            yield return $"-I {Input} {fromTunnel}";
+    }
+
+    internal static IEnumerable<string> Close(string[] listing, string tunnel) =>
+        from chain in new[] { Input, Forward, DockerUser }
+        from rule in RulesOf(listing, chain)
+        where chain == Input ? rule.StartsWith(FromTunnel(tunnel), StringComparison.Ordinal)
+            : (chain == Forward ? Ours : Accepts).Contains(rule)
+        select $"-D {chain} {rule}";
+
+    /// <summary>
+    /// An engine that does not manage ip6tables serves IPv6 ports through a proxy, behind <c>INPUT</c>. If that chain
+    /// denies by default, a published port stays closed too, until a rule of the owner in <c>FORWARD</c> accepts it.
+    /// </summary>
+    private static ImmutableArray<string> ForwardRules(string[] listing, bool isIpv6)
+    {
+        if (!isIpv6 || RulesOf(listing, Forward).Contains($"-j {DockerUser}") || !DeniesByDefault(listing, Input))
+            return Filters(listing, Forward) ? Accepts : [];
+        return DeniesByDefault(listing, Forward)
+            ? [AcceptOutbound, AcceptReplies]
+            : [AcceptOutbound, AcceptReplies, DropInbound];
+    }
+
+    /// <summary>ufw's chains exist even while it allows everything. When it denies, it sets the policy.</summary>
+    private static bool DeniesByDefault(string[] listing, string chain) =>
+        listing.Contains($"-P {chain} DROP")
+        || RulesOf(listing, chain).Any(rule => DefaultVerdict().Match(rule).Groups["deny"].Success);
+
+    /// <summary>
+    /// The number of rules that must precede ours. With Docker these end with its jumps, so a service is restricted as
+    /// a container is. Without Docker they are all rules before the default verdict.
+    /// </summary>
+    private static int PositionIn(string[] forward) => 1 + (forward.Contains($"-j {DockerUser}")
+        ? Array.FindLastIndex(forward, rule => rule.StartsWith("-j DOCKER-", StringComparison.Ordinal))
+        : forward.TakeWhile(rule => !DefaultVerdict().IsMatch(rule)).ToList()
+            .FindLastIndex(rule => !Ours.Contains(rule)));
+
+    private static string FromTunnel(string tunnel) => $"-i {tunnel} -p udp -m udp --dport ";
+
+    private static bool Filters(string[] listing, string chain) =>
+        listing.Contains($"-P {chain} DROP") || RulesOf(listing, chain).Length > 0;
+
+    private static string[] RulesOf(string[] listing, string chain)
+    {
+        var prefix = $"-A {chain} ";
+        return
+        [
+            .. listing.Where(line => line.StartsWith(prefix, StringComparison.Ordinal))
+                .Select(line => line[prefix.Length..]),
+        ];
+    }
+
+    /// <summary>A rule without conditions that acts as the chain's policy, or the start of ufw's.</summary>
+    [GeneratedRegex("""^(-m comment --comment ("[^"]*"|\S+) )?-[jg] (\S*(?<deny>DROP|REJECT)|ufw6?-after-)""",
+        RegexOptions.IgnoreCase)]
+    private static partial Regex DefaultVerdict();
+}

@@ -1,0 +1,71 @@
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Firewall;
+
+/// <summary>
+/// Lets what belongs to the networks through the host's own firewall, as <c>iptables</c> has it: Docker and ufw drop
+/// what the host forwards, ufw also what comes in.
+/// </summary>
+internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings settings)
+{
+    /// <summary>Both programs say it of rules that are not theirs.</summary>
+    private const string NotOurs = "use 'nft' tool";
+
+    private const string Ipv6Program = "ip6tables";
+    private static readonly ImmutableArray<string> Programs = ["iptables", Ipv6Program];
+
+    /// <summary>Changes nothing when all is well.</summary>
+    /// <param name="innerPort">UDP port that takes what comes out of the tunnel; 0: there is none</param>
+    internal async Task OpenAsync(int innerPort, CancellationToken ct)
+    {
+        try
+        {
+            await ApplyAsync(Plan, ct);
+        }
+        catch (NetworkException)
+        {
+            // A starting engine may have changed the chain between the listing and an insert by position.
+            await ApplyAsync(Plan, ct);
+        }
+
+        IEnumerable<string> Plan(string program, string[] listing) => Opening(program, listing, innerPort);
+    }
+
+    /// <returns>whether nothing is missing</returns>
+    internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
+    {
+        foreach (var program in Present())
+            if (Opening(program, await RulesAsync(program, ct), innerPort).Any())
+                return false;
+        return true;
+    }
+
+    internal Task CloseAsync(CancellationToken ct) =>
+        ApplyAsync((_, listing) => FirewallPlan.Close(listing, settings.TunnelDevice), ct);
+
+    private IEnumerable<string> Opening(string program, string[] listing, int innerPort) =>
+        FirewallPlan.Open(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
+
+    private async Task ApplyAsync(Func<string, string[], IEnumerable<string>> plan, CancellationToken ct)
+    {
+        foreach (var program in Present())
+            foreach (var command in plan(program, await RulesAsync(program, ct)))
+                await programs.RunAsync(settings.HostSpace, [program, "-w", .. command.Split(' ')], "", ct);
+    }
+
+    /// <returns>empty for a firewall that somebody wrote with nft: it is that one's to open</returns>
+    private async Task<string[]> RulesAsync(string program, CancellationToken ct)
+    {
+        try
+        {
+            return (await programs.RunAsync(settings.HostSpace, [program, "-w", "-S"], "", ct)).Split('\n');
+        }
+        catch (NetworkException e) when (e.Message.Contains(NotOurs, StringComparison.Ordinal))
+        {
+            return [];
+        }
+    }
+
+    private IEnumerable<string> Present() =>
+        Programs.Where(program => (settings.HasIpv6 || program != Ipv6Program) && ProgramFiles.Has(program));
+}

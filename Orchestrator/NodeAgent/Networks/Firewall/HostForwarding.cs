@@ -1,0 +1,131 @@
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Firewall;
+
+/// <summary>
+/// Enables IP forwarding without turning the host into a router. An address family that was forwarded already is left
+/// alone. For any other, a filter is installed first.
+/// </summary>
+/// <remarks>
+/// The filter's text is kept in a file in memory, which lasts as long as the sysctl does. The file tells later daemons
+/// that forwarding was not enabled by the host's owner.
+/// </remarks>
+internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettings settings)
+{
+    private const string Table = "swarmnet_forward";
+
+    /// <summary>A host that forwards IPv6 ignores router advertisements unless <c>accept_ra</c> is 2.</summary>
+    private const string KeepAdvertisements = """
+        for file in ipv6/conf/*/accept_ra; do
+          [ "$(cat "$file")" != 1 ] || echo 2 >"$file"
+        done
+        """;
+
+    private static readonly Family Ipv4 = new("ip", 4, "ipv4/ip_forward", "forwarding");
+    private static readonly Family Ipv6 = new("ip6", 6, "ipv6/conf/all/forwarding", "force_forwarding");
+
+    private Family[] Families => settings.HasIpv6 ? [Ipv4, Ipv6] : [Ipv4];
+
+    /// <summary>Also restores a filter that a firewall reload has removed.</summary>
+    internal async Task EnableAsync(CancellationToken ct)
+    {
+        foreach (var family in Families)
+        {
+            var isOff = await WordsAsync($"cat {family.Sysctl}", ct) is ["0"];
+            if (isOff && family == Ipv4 && await IsEngineStartingAsync(ct))
+                continue;
+            var file = FileOf(family);
+            if (isOff)
+            {
+                Directory.CreateDirectory(settings.MemoryDirectory);
+                await File.WriteAllTextAsync(file, await FilterAsync(family, ct), ct);
+            }
+            if (File.Exists(file))
+                await programs.RunAsync(settings.HostSpace, ["nft", "-f", file], "", ct);
+            if (isOff)
+                await WordsAsync($"{(family == Ipv6 ? KeepAdvertisements : "")}\necho 1 >{family.Sysctl}", ct);
+        }
+    }
+
+    /// <summary>
+    /// Disables the forwarding that swarmnet enabled. If others may rely on it by now, it stays, with the filter.
+    /// </summary>
+    internal async Task RestoreAsync(CancellationToken ct)
+    {
+        foreach (var family in Families.Where(family => File.Exists(FileOf(family))))
+        {
+            if (await File.ReadAllTextAsync(FileOf(family), ct) != Filter(family, [], [])
+                || await WordsAsync(ListBridges(family), ct) is not [])
+                continue;
+            await WordsAsync($"echo 0 >{family.Sysctl}", ct);
+            await programs.RunAsync(
+                settings.HostSpace, ["nft", "-f", "-"],
+                $"add table {family.Name} {Table}\ndelete table {family.Name} {Table}\n", ct);
+            File.Delete(FileOf(family));
+        }
+    }
+
+    /// <summary>
+    /// Docker enables IPv4 forwarding itself, with a default policy that the owner's rules may rely on. What the host
+    /// forwards must not depend on which daemon starts first at boot.
+    /// </summary>
+    private async Task<bool> IsEngineStartingAsync(CancellationToken ct) =>
+        Environment.TickCount64 < settings.EngineBootTime.TotalMilliseconds
+        && !(await WordsAsync("ls ipv4/conf", ct)).Contains("docker0");
+
+    private async Task<string> FilterAsync(Family family, CancellationToken ct) => Filter(
+        family,
+        await WordsAsync($"grep -slx 1 ipv{family.Version}/conf/*/{family.DeviceSysctl} | cut -d/ -f3", ct),
+        await WordsAsync(ListBridges(family) + " | sed -E '/^(docker.*|br-[0-9a-f]{12})$/d'", ct));
+
+    /// <summary>
+    /// A command that lists the bridges with an address of the family. <c>ip -6 addr</c> cannot filter by type.
+    /// </summary>
+    private static string ListBridges(Family family) => $"""
+        ip -br link show type bridge | while read -r name _; do
+          [ -z "$(ip -{family.Version} -o addr show dev "$name" scope global)" ] || echo "$name"
+        done
+        """;
+
+    /// <summary>
+    /// Bridges that Docker, Podman or libvirt set up later must work: these programs would have enabled forwarding
+    /// themselves. Over IPv4 their guests are reached by DNAT, over IPv6 directly.
+    /// </summary>
+    /// <param name="routing">devices for which the owner enabled forwarding individually</param>
+    /// <param name="lanBridges">
+    /// bridges that had an address without forwarding. With <c>br_netfilter</c> their own frames pass this hook too
+    /// </param>
+    private static string Filter(Family family, string[] routing, string[] lanBridges)
+    {
+        string[] accepted =
+        [
+            "ct state established,related", "ct status dnat", "oifname \"sn0\"",
+            .. routing.Append("sn0").Select(device => $"iifname \"{device}\""),
+            .. lanBridges.Select(bridge => $"iifname \"{bridge}\" oifname \"{bridge}\""),
+            .. (family == Ipv6 ? (string[])["iif", "oif"] : ["iif"]).Select(side => $"meta {side}kind \"bridge\""
+                + string.Concat(lanBridges.Select(bridge => $" {side}name != \"{bridge}\""))),
+        ];
+        return $$"""
+            add table {{family.Name}} {{Table}}
+            flush table {{family.Name}} {{Table}}
+            table {{family.Name}} {{Table}} {
+              chain transit { type filter hook forward priority filter;
+                {{string.Join("\n    ", accepted.Select(match => $"{match} accept"))}}
+                drop
+              }
+            }
+
+            """;
+    }
+
+    private string FileOf(Family family) => Path.Combine(
+        settings.MemoryDirectory, $"forward-{family.Name}-{StableHash.Of(settings.DataDirectory):x16}");
+
+    private async Task<string[]> WordsAsync(string script, CancellationToken ct) =>
+        (await programs.RunAsync(settings.HostSpace, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], "", ct))
+            .Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
+
+    /// <param name="Name">in nftables</param>
+    /// <param name="DeviceSysctl">enables forwarding for one device while <paramref name="Sysctl"/> is 0</param>
+    private sealed record Family(string Name, int Version, string Sysctl, string DeviceSysctl);
+}

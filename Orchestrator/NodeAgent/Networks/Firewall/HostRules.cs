@@ -1,0 +1,130 @@
+using System.Text;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks.Firewall;
+
+/// <summary>
+/// The rules of the host itself: published ports lead to the router, with the client's address. Said whole each time,
+/// in one transaction that leaves the table and its hooks where they are: no packet passes between two of them.
+/// </summary>
+/// <remarks>
+/// A client's packet that comes late or out of its window is not translated (see <see cref="RouterRules"/>): the host
+/// would take it for its own and answer with a reset. So it is dropped. So is a packet from outside for a loopback
+/// address, which NAT (the engine's too) would translate before the kernel checks it, or for the router itself.
+/// <para>
+/// Firewalls such as ufw-docker recognize traffic to containers by its private destination, but the router's addresses
+/// are link-local. So <c>alias</c> moves the destination to the end of Docker's default subnet just before iptables'
+/// <c>FORWARD</c> chain, and <c>unalias</c> restores it just after. Routing and conntrack never see the alias.
+/// </para>
+/// <para>
+/// A task must not send a frame of the routers' own VXLAN network, which would enter any cluster network. The chain
+/// <c>frames</c> recognizes one by its header, whatever the port.
+/// </para>
+/// </remarks>
+internal static class HostRules
+{
+    internal const string Table = "inet swarmnet";
+
+    private static readonly ImmutableArray<string> Sets =
+        ["set ports", "map at4", "map at6", "set single4", "set single6", "set except4", "set except6"];
+
+    /// <summary>Engines before 28 let forwarded traffic reach the unpublished ports on their default bridge.</summary>
+    private const string CloseBridge = """
+        add rule inet swarmnet onward iifname "sn0" oifname "docker0" ct state new ct status & dnat == 0 reject
+
+        """;
+
+    private const string Chains = """
+        table inet swarmnet {
+          set ports { type inet_proto . inet_service; }
+          map at4 { type ipv4_addr . inet_proto . inet_service : ipv4_addr; }
+          map at6 { type ipv6_addr . inet_proto . inet_service : ipv6_addr; }
+          set single4 { type ipv4_addr . inet_proto . inet_service; }
+          set single6 { type ipv6_addr . inet_proto . inet_service; }
+          set except4 { type ipv4_addr . inet_proto . inet_service; }
+          set except6 { type ipv6_addr . inet_proto . inet_service; }
+          chain late { type filter hook prerouting priority mangle;
+            ip daddr 127.0.0.0/8 iifname != "lo" drop
+            ct state != invalid accept
+            iifname "sn0" drop
+            ip daddr . meta l4proto . th dport @single4 drop
+            ip6 daddr . meta l4proto . th dport @single6 drop
+            fib daddr type local meta l4proto . th dport @ports drop
+          }
+          chain arrive { type nat hook prerouting priority dstnat;
+            ip daddr { 169.254.77.2, 169.254.77.64/26 } drop
+            ip6 daddr { fd77::2, fd77::1:0/112 } drop
+            fib daddr type local jump up
+          }
+          chain own { type nat hook output priority -100;
+            fib daddr type local jump up
+          }
+          chain up {
+            dnat ip to ip daddr . meta l4proto . th dport map @at4
+            dnat ip6 to ip6 daddr . meta l4proto . th dport map @at6
+            ip daddr . meta l4proto . th dport @except4 return
+            ip6 daddr . meta l4proto . th dport @except6 return
+            meta nfproto ipv4 meta l4proto . th dport @ports dnat ip to 169.254.77.2
+            meta nfproto ipv6 meta l4proto . th dport @ports dnat ip6 to fd77::2
+          }
+          chain alias { type filter hook forward priority filter - 1;
+            oifname "sn0" iifname != "sn0" ct status dnat ip daddr 169.254.77.0/24 \
+              ip daddr set ip daddr & 0.0.0.255 | 172.17.255.0
+          }
+          chain unalias { type filter hook forward priority filter + 1;
+            oifname "sn0" ip daddr 172.17.255.0/24 ip daddr set ip daddr & 0.0.0.255 | 169.254.77.0
+          }
+          chain frames {
+                iifname { "sn0", "docker0" } @th,64,64 0x0800000000736e00 drop
+            }
+            chain inward {
+                type filter hook input priority filter - 2;
+                meta l4proto udp jump frames
+            }
+            chain onward {
+                type filter hook forward priority filter - 2;
+                meta l4proto udp oifname != "docker0" jump frames
+            }
+            chain leave { type nat hook postrouting priority srcnat;
+            oifname "sn0" fib saddr type local masquerade
+            iifname "sn0" masquerade
+          }
+        }
+
+        """;
+
+    /// <param name="everywhere">ports that lead to the router whatever address of the host is asked</param>
+    /// <param name="single">ports of single addresses</param>
+    /// <param name="excepted">addresses at which a program of the host keeps a port</param>
+    /// <param name="hasNamespaces">tasks outside the default namespace run here</param>
+    internal static string Text(
+        IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> excepted,
+        bool hasNamespaces = false)
+    {
+        var text = new StringBuilder("add table inet swarmnet\nflush table inet swarmnet\n").Append(Chains);
+        if (hasNamespaces)
+            text.Append(CloseBridge);
+        foreach (var set in Sets)
+            text.Append($"flush {set.Replace(" ", " inet swarmnet ")}\n");
+        Add("ports", everywhere.Select(port => $"{ProtocolName.Of(port.Protocol)} . {port.Number}"));
+        foreach (var ports in single.ToLookup(port => port.Entry4 is not null))
+        {
+            var family = ports.Key ? 4 : 6;
+            Add($"at{family}", ports.Select(port => $"{Place(port.Key)} : {port.Entry4 ?? port.Entry6}"));
+            Add($"single{family}", ports.Select(port => Place(port.Key)));
+        }
+        foreach (var ports in excepted.ToLookup(port => VethPair.Family(port.Address!)))
+            Add($"except{ports.Key}", ports.Select(Place));
+        return text.ToString();
+
+        static string Place(LocalPortKey port) => $"{port.Address} . {ProtocolName.Of(port.Protocol)} . {port.Number}";
+
+        void Add(string set, IEnumerable<string> elements)
+        {
+            var all = string.Join(", ", elements.Distinct().Order(StringComparer.Ordinal));
+            if (all.Length > 0)
+                text.Append($"add element inet swarmnet {set} {{ {all} }}\n");
+        }
+    }
+}

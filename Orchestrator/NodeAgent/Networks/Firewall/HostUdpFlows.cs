@@ -1,0 +1,50 @@
+using System.Globalization;
+using System.Net;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks.Firewall;
+
+/// <summary>
+/// Deletes the host's conntrack entries that contradict its published UDP ports. NAT is decided by a flow's first
+/// datagram, so a sender that never pauses would not notice that a port was published or withdrawn.
+/// </summary>
+internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings settings)
+{
+    /// <summary>The ports that the flows are known to match.</summary>
+    private HashSet<LocalPortKey> _published = [];
+    private HashSet<LocalPortKey> _excepted = [];
+
+    /// <param name="excepted">addresses at which a program of the host keeps a published port</param>
+    /// <param name="rulesWereLost">flows may have started while the host had no rules</param>
+    internal async Task ResetAsync(
+        IEnumerable<LocalPortKey> published, IEnumerable<LocalPortKey> excepted, bool rulesWereLost,
+        CancellationToken ct)
+    {
+        var (ports, exceptions) = (UdpOf(published), UdpOf(excepted));
+        if (ports.SetEquals(_published) && exceptions.SetEquals(_excepted) && (!rulesWereLost || ports.Count == 0))
+            return;
+        var own = HostDevice.Read(await programs.RunAsync(settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct))
+            .SelectMany(device => device.Addresses).ToHashSet();
+        var table = new Conntrack(programs, settings.HostSpace);
+        foreach (var family in Conntrack.Families(settings.HasIpv6))
+            await table.DeleteMatchingAsync(
+                family,
+                (await table.ListAsync(family, ct)).Where(IsStale).Select(flow => string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"-p udp --orig-dst {flow.Destination} --dport {flow.Port} --reply-src {flow.Server}")), ct);
+        (_published, _excepted) = (ports, exceptions);
+
+        bool IsStale(Flow flow)
+        {
+            var port = new LocalPortKey(PortProtocol.Udp, flow.Destination, flow.Port);
+            var isPublished =
+                ports.Contains(port) || (ports.Contains(port with { Address = null }) && !exceptions.Contains(port));
+            return flow.IsUdp && (own.Contains(flow.Destination) || IPAddress.IsLoopback(flow.Destination))
+                && isPublished != OverlayAddresses.IsEntry(flow.Server);
+        }
+    }
+
+    private static HashSet<LocalPortKey> UdpOf(IEnumerable<LocalPortKey> ports) =>
+        [.. ports.Where(port => port.Protocol == PortProtocol.Udp)];
+}

@@ -1,0 +1,198 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Firewall;
+
+/// <summary>
+/// Ports of the host that may lead to tasks: a program that has one already keeps it, and one that wants it later is
+/// told that it is in use. A program that listens on single addresses keeps only those.
+/// </summary>
+/// <param name="space">path of the host's network namespace; empty: our own</param>
+internal sealed class PortGuard(string space) : IDisposable
+{
+    private const int Sctp = 132;
+
+    /// <summary>Never held: the host's resolver must be able to start, or restart, after the daemon.</summary>
+    private const uint Dns = 53;
+
+    /// <summary>The addresses of systemd-resolved.</summary>
+    private static readonly ImmutableArray<IPAddress> Resolvers =
+        [IPAddress.Parse("127.0.0.53"), IPAddress.Parse("127.0.0.54")];
+
+    /// <summary>Bound and never listened to. null: clients of the host use the number for a while.</summary>
+    private readonly Dictionary<LocalPortKey, Socket?> _held = [];
+
+    /// <summary>Ports that programs had the last time. To name them costs a look at all that the host runs.</summary>
+    private Dictionary<LocalPortKey, ImmutableArray<PortHolder>> _taken = [];
+
+    /// <summary>Where the host's resolver keeps the port, whether or not it runs at the moment.</summary>
+    internal static IEnumerable<LocalPortKey> ReservedOf(LocalPortKey port) =>
+        port is { Number: Dns, Address: null } ? Resolvers.Select(address => port with { Address = address }) : [];
+
+    /// <summary>Lets go of all others.</summary>
+    /// <param name="look">find out anew who has a port</param>
+    /// <returns>those that a program of the host has, as a whole or at single addresses, with its name</returns>
+    internal IReadOnlyDictionary<LocalPortKey, string> Keep(IReadOnlyCollection<LocalPortKey> wanted, bool look)
+    {
+        if (look)
+            _taken = [];
+        foreach (var port in _held.Keys.Except(wanted.Where(port => !look || port.Number != Dns)).ToArray())
+            if (_held.Remove(port, out var socket))
+                socket?.Dispose();
+        var missing = wanted.Where(port => !_held.ContainsKey(port)).Distinct().ToArray();
+        var taken = new Dictionary<LocalPortKey, ImmutableArray<PortHolder>>();
+        if (missing.Length > 0)
+            NamespaceThread.Run(space, () =>
+            {
+                foreach (var port in missing)
+                    if (Hold(port) is { IsEmpty: false } holders)
+                        taken[port] = holders;
+            });
+        _taken = taken;
+        return taken.Values.SelectMany(holders => holders).DistinctBy(holder => holder.Port)
+            .ToDictionary(holder => holder.Port, holder => holder.Program);
+    }
+
+    public void Dispose() => Keep([], look: false);
+
+    /// <returns>who has it; empty when it is ours</returns>
+    private ImmutableArray<PortHolder> Hold(LocalPortKey port)
+    {
+        Socket socket;
+        try
+        {
+            socket = Open(port.Protocol);
+        }
+        catch (SocketException)
+        {
+            // What the kernel does not have no program has.
+            _held[port] = null;
+            return [];
+        }
+
+        // Not the managed call: it lets others share a port that nobody listens to.
+        var address = socket.AddressFamily == AddressFamily.InterNetwork
+            ? port.Address ?? IPAddress.Any
+            : (port.Address ?? IPAddress.IPv6Any).MapToIPv6();
+        var end = new IPEndPoint(address, (int)port.Number).Serialize();
+        var error = LibC.bind(socket.SafeHandle, end.Buffer.Span, end.Size) == 0 ? 0 : Errno.Last;
+        if (error == 0 && port.Number != Dns)
+        {
+            _held[port] = socket;
+            return [];
+        }
+        socket.Dispose();
+        var holders = error != Errno.EADDRINUSE ? []
+            : _taken.TryGetValue(port, out var known) ? known
+            : SocketTable.Read().HoldersOf(port);
+        if (holders.IsEmpty)
+            _held[port] = null;
+        return holders;
+    }
+
+    private static Socket Open(PortProtocol protocol) => protocol switch
+    {
+        PortProtocol.Tcp => Dual(SocketType.Stream, ProtocolType.Tcp),
+        PortProtocol.Udp => Dual(SocketType.Dgram, ProtocolType.Udp),
+        PortProtocol.Sctp => Dual(SocketType.Stream, (ProtocolType)Sctp),
+    };
+
+    private static Socket Dual(SocketType type, ProtocolType protocol) => Socket.OSSupportsIPv6
+        ? new(AddressFamily.InterNetworkV6, type, protocol) { DualMode = true }
+        : new(AddressFamily.InterNetwork, type, protocol);
+}
+
+/// <summary>A program of the host that listens on a port.</summary>
+internal sealed record PortHolder(LocalPortKey Port, string Program);
+
+/// <summary>The sockets of the calling thread's network namespace, as <c>/proc</c> tells them.</summary>
+internal sealed class SocketTable
+{
+    private const string Listening = "0A";
+    private const string Unconnected = "07";
+    private const string Unknown = "another program";
+
+    private readonly List<SocketEntry> _entries = [];
+
+    internal static SocketTable Read()
+    {
+        var table = new SocketTable();
+        foreach (var (protocol, file) in new[]
+        {
+            (PortProtocol.Tcp, "tcp"), (PortProtocol.Tcp, "tcp6"),
+            (PortProtocol.Udp, "udp"), (PortProtocol.Udp, "udp6"),
+        })
+            if ($"/proc/thread-self/net/{file}" is var path && File.Exists(path))
+                table.Add(protocol, File.ReadLines(path));
+        return table;
+    }
+
+    /// <returns>empty when only connections of clients use the number</returns>
+    internal ImmutableArray<PortHolder> HoldersOf(LocalPortKey port)
+    {
+        var users = _entries.Where(entry => entry.Protocol == port.Protocol && entry.Port == port.Number).ToArray();
+        if (users.Length == 0)
+            return [new PortHolder(port, Unknown)];
+        var servers = users.Where(entry => entry.State is Listening or Unconnected)
+            .Select(entry => (Address: AddressOf(entry.Address), entry.Inode)).DistinctBy(server => server.Address);
+        return
+        [
+            .. from server in servers
+               where port.Address is null || server.Address is null || server.Address.Equals(port.Address)
+               select new PortHolder(
+                   port with { Address = port.Address ?? server.Address }, NameOf(server.Inode) ?? Unknown),
+        ];
+    }
+
+    /// <param name="hex">32-bit words in the host's byte order</param>
+    /// <returns>null for the wildcard address</returns>
+    private static IPAddress? AddressOf(string hex)
+    {
+        var address = new IPAddress(hex.Chunk(8).SelectMany(word =>
+            BitConverter.GetBytes(uint.Parse(word, NumberStyles.HexNumber, CultureInfo.InvariantCulture))).ToArray());
+        if (address.IsIPv4MappedToIPv6)
+            address = address.MapToIPv4();
+        return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;
+    }
+
+    /// <param name="lines">of a file such as <c>/proc/net/tcp</c>, the first one being a title</param>
+    private void Add(PortProtocol protocol, IEnumerable<string> lines)
+    {
+        foreach (var line in lines.Skip(1))
+            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, var local, _, var state, _, _, _, _, _,
+                var inode, ..] && local.Split(':') is [var address, var port])
+                _entries.Add(new SocketEntry(
+                    protocol, address, uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture), state,
+                    inode));
+    }
+
+    /// <returns><c>nginx (812)</c></returns>
+    private static string? NameOf(string inode)
+    {
+        foreach (var process in Directory.EnumerateDirectories("/proc"))
+            if (int.TryParse(Path.GetFileName(process), out var pid)
+                && NameOf(process, $"socket:[{inode}]") is { } name)
+                return $"{name} ({pid})";
+        return null;
+    }
+
+    /// <returns>null when the process does not have the socket</returns>
+    private static string? NameOf(string process, string socket)
+    {
+        try
+        {
+            return Directory.EnumerateFiles($"{process}/fd").Any(file => new FileInfo(file).LinkTarget == socket)
+                ? File.ReadAllText($"{process}/comm").Trim()
+                : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // it has just ended
+        }
+    }
+
+    private sealed record SocketEntry(PortProtocol Protocol, string Address, uint Port, string State, string Inode);
+}

@@ -1,0 +1,113 @@
+using System.Net.Sockets;
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.NodeAgent.Networks.DockerPlugin;
+
+namespace Orchestrator.NodeAgent.Networks.Guests;
+
+/// <summary>Answers the helper of the networks over a socket: one line of JSON each way.</summary>
+internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, KnownNetworks known)
+{
+    private const int AtOnce = 8;
+
+    /// <summary>Before the helper gives up, which would take this daemon for dead.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestServer");
+    private readonly Signal _look = new(agent.Clock);
+
+    /// <summary>The networks are others now.</summary>
+    public void Look() => _look.Set();
+
+    /// <summary>Until cancelled. There is no socket before there is a network to join.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        while (agent.Options.GuestSocket.Length == 0 || known.Told?.Networks.Values.Any(net => net.Attachable) != true)
+            await _look.WaitAsync(ct);
+        while (true)
+        {
+            try
+            {
+                await ListenAsync(agent.Options.GuestSocket, ct);
+            }
+            catch (Exception e) when (e is IOException or SocketException or UnauthorizedAccessException
+                or ArgumentException)
+            {
+                LogNoSocket(agent.Options.GuestSocket, e.Message);
+            }
+            await Task.Delay(RetryDelay, agent.Clock, ct);
+        }
+    }
+
+    private async Task ListenAsync(string path, CancellationToken ct)
+    {
+        Directory.CreateDirectory(
+            Path.GetDirectoryName(path)!, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        File.Delete(path); // of an earlier run
+        using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        listener.Bind(new UnixDomainSocketEndPoint(path));
+        listener.Listen();
+        await Task.WhenAll(Enumerable.Range(0, AtOnce).Select(_ => ServeAsync(listener, ct)));
+    }
+
+    private async Task ServeAsync(Socket listener, CancellationToken ct)
+    {
+        while (true)
+        {
+            using var connection = await listener.AcceptAsync(ct);
+            using var limit = new CancellationTokenSource(Limit, agent.Clock);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+            try
+            {
+                await using var stream = new NetworkStream(connection);
+                if (await ReadAsync(stream, either.Token) is not { } question)
+                    continue;
+                var answer = await AnswerAsync(question, either.Token, ct);
+                var text = JsonSerializer.SerializeToUtf8Bytes(answer, GuestJson.Default.GuestAnswer);
+                await stream.WriteAsync((byte[])[.. text, (byte)'\n'], ct);
+            }
+            catch (Exception e) when (!ct.IsCancellationRequested
+                && e is IOException or SocketException or JsonException or OperationCanceledException)
+            {
+                LogBroken(e.Message);
+            }
+        }
+    }
+
+    private async Task<GuestAnswer> AnswerAsync(GuestQuestion question, CancellationToken limited, CancellationToken ct)
+    {
+        try
+        {
+            return await desk.AnswerAsync(question, limited);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return new GuestAnswer(Error: $"no manager responded within {Limit.TotalSeconds} s: try again");
+        }
+    }
+
+    /// <returns>null when it ends before its line does</returns>
+    private static async Task<GuestQuestion?> ReadAsync(Stream stream, CancellationToken ct)
+    {
+        var buffer = new byte[GuestQuestion.LongestLine];
+        for (var length = 0; length < buffer.Length;)
+        {
+            var read = await stream.ReadAsync(buffer.AsMemory(length), ct);
+            if (read == 0)
+                return null;
+            length += read;
+            if (buffer.AsSpan(0, length).IndexOf((byte)'\n') is >= 0 and var end)
+                return JsonSerializer.Deserialize(buffer.AsSpan(0, end), GuestJson.Default.GuestQuestion);
+        }
+        return null;
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "standalone containers cannot join networks: cannot listen on {Path}: {Error}")]
+    private partial void LogNoSocket(string path, string error);
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "a request to attach or detach a container failed: {Error}")]
+    private partial void LogBroken(string error);
+}

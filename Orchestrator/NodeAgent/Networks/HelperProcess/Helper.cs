@@ -1,0 +1,131 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.DockerPlugin;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks.HelperProcess;
+
+/// <summary>
+/// The small process beside the daemon: <c>swarmnet network-helper …</c>. It serves the engine's driver and the
+/// cluster's names, and outlives the daemon, since without it engines hang and tasks find nobody. It also restarts
+/// the proxy.
+/// </summary>
+public sealed class Helper
+{
+    /// <summary>Between two looks whether it is still wanted.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+
+    /// <summary>For what is under way when it ends.</summary>
+    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(8);
+
+    private readonly HelperOptions _options;
+    private readonly HelperRecord _self;
+    private readonly TimeProvider _time;
+    private readonly HelperLog _log;
+    private readonly HelperWork _work;
+
+    private Helper(HelperOptions options, string kind, TimeProvider time)
+    {
+        _options = options;
+        _self = HelperRecord.Own(kind);
+        _time = time;
+        _log = new HelperLog(options.LogFile, time);
+        _work = new HelperWork(_log);
+    }
+
+    /// <summary>Serves until it is told to end, is replaced, or its node is no more.</summary>
+    /// <param name="arguments">as <see cref="HelperLauncher"/> gives them</param>
+    /// <param name="ready">called once when it serves</param>
+    /// <exception cref="NetworkException">it cannot serve</exception>
+    public static async Task RunAsync(IReadOnlyList<string> arguments, Action ready)
+    {
+        if (HelperOptions.Read(arguments, out var kind) is not { } options)
+            throw new NetworkException("this command is internal: the daemon starts the network helper itself");
+        var helper = new Helper(options, kind, TimeProvider.System);
+        try
+        {
+            await helper.ServeAsync(ready);
+        }
+        catch (Exception e)
+        {
+            helper._log.Write($"failed: {e}");
+            throw;
+        }
+    }
+
+    private async Task ServeAsync(Action ready)
+    {
+        using var end = new CancellationTokenSource();
+        using var told = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
+        {
+            context.Cancel = true;
+            end.CancelSoon();
+        });
+
+        var chance = new Chance();
+        var names = new HelperFile<DnsTable>(_options.NamesFile, new DnsTable(), DnsTable.Read, _log);
+        var servers = new HelperFile<ImmutableArray<IPEndPoint>>(
+            _options.Resolvers, DnsServers.Default, DnsServers.Read, _log);
+        var engine = _options.Plugin.Length > 0
+            ? new HelperFile<DnsConfig>(HostDns.EnginePath(_options.Resolvers), new(), HostDns.ReadEngine, _log)
+            : null;
+        var upstreams = new DnsUpstreams(new DnsForwarder(servers, chance, _time), engine);
+        var namespaces = new ClientNamespaces(_options.NamesFile);
+        var dns = new DnsServer(
+            sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, chance, _time);
+        using var connector = new Connector(
+            new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
+        using (var datagrams = HelperSockets.OpenNames(_options.Router, SocketType.Dgram))
+        using (var streams = HelperSockets.OpenNames(_options.Router, SocketType.Stream))
+        using (var plugin = _options.Plugin.Length > 0 ? HelperSockets.OpenPlugin(_options.Plugin) : null)
+        {
+            // Told apart from that of the helper that takes this one's place.
+            var socket = FileStamp.Of(_options.Plugin)?.Inode;
+            List<Task> loops =
+            [
+                dns.ServeDatagramsAsync(datagrams, end.Token), dns.ServeStreamsAsync(streams, end.Token),
+                StayAsync(end.Token),
+            ];
+            if (plugin is not null)
+                loops.Add(new PluginServer(Calls(connector, names), _work, _time).RunAsync(plugin, end.Token));
+            await HelperLauncher.EndAsync(HelperRecord.Load(_options.RecordFile), _time);
+            _self.Save(_options.RecordFile);
+            _log.Write("serves");
+            ready();
+            if (_options.ProxyDirectory.Length > 0)
+                loops.Add(ProxyWatchdog.RunAsync(_options.ProxyDirectory, _log, _time, end.Token));
+
+            await Task.WhenAny(loops);
+            await end.CancelAsync();
+            await Task.WhenAll(loops);
+            if (_options.Plugin.Length > 0 && FileStamp.Of(_options.Plugin)?.Inode == socket)
+                File.Delete(_options.Plugin);
+            using var farewell = new CancellationTokenSource(Farewell, _time);
+            await _work.IdleAsync(farewell.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        _log.Write("ends");
+    }
+
+    /// <summary>Completes when another one serves, or the node has left its cluster.</summary>
+    private async Task StayAsync(CancellationToken ct)
+    {
+        using var timer = new PeriodicTimer(Pause, _time);
+        HelperRecord? there;
+        do
+        {
+            await Task.WhenAny(timer.WaitForNextTickAsync(ct).AsTask());
+            there = HelperRecord.Load(_options.RecordFile);
+        }
+        while (!ct.IsCancellationRequested
+            && (there == _self || (there is null && File.Exists(_options.RecordFile))));
+    }
+
+    private PluginCalls Calls(Connector connector, HelperFile<DnsTable> names) => new(
+        connector, names, new PluginGuests(_options.GuestSocket, _work, _time),
+        new ContainerResolvers(new NetworkPrograms(_time), new ClientNamespaces(_options.NamesFile), _work, _time),
+        _log);
+}

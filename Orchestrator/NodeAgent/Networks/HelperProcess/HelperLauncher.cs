@@ -1,0 +1,65 @@
+namespace Orchestrator.NodeAgent.Networks.HelperProcess;
+
+/// <summary>The daemon's side of the helper: starts it, finds it again, replaces it, ends it.</summary>
+/// <param name="binary">path of this program</param>
+public sealed class HelperLauncher(HelperOptions options, string binary, TimeProvider time)
+{
+    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>A small heap, one garbage collector, no diagnostics server, no tiers of compilation.</summary>
+    private static readonly (string Name, string Value)[] Settings =
+    [
+        ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "80000"),
+        ("DOTNET_GCConserveMemory", "7"), ("DOTNET_TieredCompilation", "0"), ("DOTNET_TieredPGO", "0"),
+        ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
+    ];
+
+    /// <summary>
+    /// Returns when a helper of this binary serves this router: the one that is there, or another one, which takes its
+    /// place without missing a question. Cheap when there is nothing to do.
+    /// </summary>
+    /// <exception cref="NetworkException">it does not start</exception>
+    public async Task EnsureAsync(CancellationToken ct)
+    {
+        var kind = Kind();
+        if (HelperRecord.Load(options.RecordFile) is { Lives: true } record && record.Kind == kind
+            && (options.Plugin.Length == 0 || File.Exists(options.Plugin)))
+            return;
+        ct.ThrowIfCancellationRequested();
+        Directory.CreateDirectory(options.Directory);
+        var (_, error) = await new DetachedProgram(binary, options.Arguments(kind), Settings).StartAsync("", time);
+        if (HelperRecord.Load(options.RecordFile) is not { Lives: true } started || started.Kind != kind)
+            throw new NetworkException($"the network helper failed to start: {error}");
+    }
+
+    /// <summary>The node leaves its cluster. Returns when the helper has ended, if there was one.</summary>
+    public async Task EndAsync()
+    {
+        await EndAsync(HelperRecord.Load(options.RecordFile), time);
+        foreach (var left in new[] { options.RecordFile, options.Plugin }.Where(File.Exists))
+            File.Delete(left);
+    }
+
+    /// <summary>It answers what it was asked before; one that does not end is killed.</summary>
+    internal static async Task EndAsync(HelperRecord? helper, TimeProvider time)
+    {
+        if (helper is not { Lives: true } || helper.Pid == Environment.ProcessId)
+            return;
+        DetachedProgram.Terminate(helper.Pid);
+        var start = time.GetTimestamp();
+        while (helper.Lives)
+        {
+            if (time.GetElapsedTime(start) > EndPatience)
+                DetachedProgram.Kill(helper.Pid);
+            await Task.Delay(Look, time, CancellationToken.None);
+        }
+    }
+
+    /// <summary>A router that was made anew has another inode; the helper's sockets are in the one before.</summary>
+    private string Kind()
+    {
+        var parts = $"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}";
+        return StableHash.Of(parts).ToString("x16");
+    }
+}

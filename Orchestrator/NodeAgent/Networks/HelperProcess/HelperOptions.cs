@@ -1,0 +1,53 @@
+using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.DockerPlugin;
+
+namespace Orchestrator.NodeAgent.Networks.HelperProcess;
+
+/// <summary>What the process beside the daemon is told: paths, all absolute.</summary>
+/// <param name="Directory">of the daemon, for networks: it holds what the helper writes</param>
+/// <param name="NamesFile">a <see cref="DnsTable"/></param>
+/// <param name="Router">network namespace in which names are served</param>
+/// <param name="Plugin">socket for the engine's calls; empty where no engine is</param>
+/// <param name="Resolvers">the host's resolv.conf</param>
+public sealed record HelperOptions(
+    string Directory, string NamesFile, string Router, string Plugin, string Resolvers)
+{
+    public const string Command = "network-helper";
+    public const string GuestFile = "attach.sock";
+
+    /// <summary>The runtime directory of the proxy that the helper restarts; empty for none.</summary>
+    public string ProxyDirectory { get; init; } = "";
+
+    /// <summary>Where the daemon answers each <see cref="GuestQuestion"/>.</summary>
+    public string GuestSocket => Path.Combine(Directory, GuestFile);
+
+    internal string RecordFile => Path.Combine(Directory, "helper");
+
+    internal string LogFile => Path.Combine(Directory, "helper.log");
+
+    /// <summary>What <see cref="Read"/> reads.</summary>
+    /// <param name="kind">see <see cref="HelperRecord.Kind"/></param>
+    internal ImmutableArray<string> Arguments(string kind) =>
+    [
+        Command, Directory, $"--names={NamesFile}", $"--router={Router}", $"--plugin={Plugin}",
+        $"--resolvers={Resolvers}", $"--proxy={ProxyDirectory}", $"--kind={kind}",
+    ];
+
+    /// <param name="arguments">without the command</param>
+    /// <returns>null when they are not those of a helper</returns>
+    internal static HelperOptions? Read(IReadOnlyList<string> arguments, out string kind)
+    {
+        kind = Option("--kind=");
+        var options = arguments is [['/', ..] directory, ..]
+            ? new HelperOptions(
+                directory, Option("--names="), Option("--router="), Option("--plugin="), Option("--resolvers="))
+            {
+                ProxyDirectory = Option("--proxy="),
+            }
+            : null;
+        return options is { NamesFile.Length: > 0, Router.Length: > 0, Resolvers.Length: > 0 } ? options : null;
+
+        string Option(string name) => arguments
+            .FirstOrDefault(argument => argument.StartsWith(name, StringComparison.Ordinal))?[name.Length..] ?? "";
+    }
+}

@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Orchestrator.NodeAgent.Networks.Linux;
+
+/// <summary>The connection tracking table of a network namespace.</summary>
+/// <param name="space">path of the namespace; empty: our own</param>
+internal sealed class Conntrack(NetworkPrograms programs, string space)
+{
+    internal static string[] Families(bool hasIpv6) => hasIpv6 ? ["ipv4", "ipv6"] : ["ipv4"];
+
+    /// <summary>Each call walks all connections of the host, in every namespace.</summary>
+    internal async Task<Flow[]> ListAsync(string family, CancellationToken ct) =>
+    [
+        .. (await programs.RunAsync(space, ["conntrack", "-L", "-f", family], "", ct))
+            .Split('\n').Select(Flow.Parse).OfType<Flow>(),
+    ];
+
+    /// <summary>Deletes these entries, but none that has replaced one of them since it was listed.</summary>
+    /// <exception cref="NetworkException">the kernel refuses</exception>
+    internal async Task DeleteAsync(string family, IReadOnlyCollection<Flow> flows, CancellationToken ct)
+    {
+        if (flows.Count == 0)
+            return;
+        using var socket = new ConntrackSocket(space);
+        foreach (var flow in flows.Where(flow => flow.HasPorts))
+            socket.Delete(flow);
+        await DeleteMatchingAsync(
+            family,
+            flows.Where(flow => !flow.HasPorts).Select(flow => $"-p {(int)flow.Protocol} --reply-src {flow.Server}"),
+            ct);
+    }
+
+    /// <summary>Deletes those of the TCP entries that are still in <c>SYN_SENT</c>.</summary>
+    /// <exception cref="NetworkException">the kernel refuses</exception>
+    internal void DeleteUnanswered(IEnumerable<Flow> flows)
+    {
+        using var socket = new ConntrackSocket(space);
+        foreach (var flow in flows)
+            if (socket.IsUnanswered(flow))
+                socket.Delete(flow);
+    }
+
+    /// <summary>Must not select TCP entries: see <see cref="ConntrackSocket"/>.</summary>
+    /// <param name="selections">arguments of <c>conntrack -D</c>, separated by spaces</param>
+    internal async Task DeleteMatchingAsync(string family, IEnumerable<string> selections, CancellationToken ct)
+    {
+        foreach (var selection in selections.Distinct())
+            try
+            {
+                await programs.RunAsync(space, ["conntrack", "-D", "-f", family, .. selection.Split(' ')], "", ct);
+            }
+            catch (NetworkException)
+            {
+                // The program fails when nothing matches: the last such flow has just expired.
+            }
+    }
+}
+
+/// <summary>An entry of the connection tracking table.</summary>
+/// <param name="State">of TCP; empty for other protocols</param>
+/// <param name="Destination">the address that the client sent to</param>
+/// <param name="Port">the port that the client sent to; 0 for protocols without ports</param>
+/// <param name="ReplySource">the server after NAT</param>
+/// <param name="ReplyDestination">the client after NAT</param>
+internal sealed record Flow(
+    ProtocolType Protocol, string State, IPAddress Destination, uint Port, IPEndPoint ReplySource,
+    IPEndPoint ReplyDestination, uint Mark)
+{
+    internal bool IsUdp => Protocol == ProtocolType.Udp;
+
+    internal bool HasPorts => Port != 0;
+
+    /// <summary>The destination after NAT.</summary>
+    internal IPAddress Server => ReplySource.Address;
+
+    /// <param name="line"><c>tcp 6 29 SYN_SENT src=CLIENT dst=… sport=… dport=… src=SERVER dst=… …</c></param>
+    internal static Flow? Parse(string line)
+    {
+        var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return IPAddress.TryParse(Values("dst=").FirstOrDefault(), out var destination)
+            && IPAddress.TryParse(Values("src=").LastOrDefault(), out var server)
+            && IPAddress.TryParse(Values("dst=").Last(), out var client)
+            ? new Flow(
+                (ProtocolType)Number(words[1]), words[0] == "tcp" ? words[3] : "", destination,
+                Number(Values("dport=").FirstOrDefault("0")), new IPEndPoint(server, (int)Last("sport=")),
+                new IPEndPoint(client, (int)Last("dport=")), Last("mark="))
+            : null;
+
+        IEnumerable<string> Values(string key) =>
+            words.Where(word => word.StartsWith(key, StringComparison.Ordinal)).Select(word => word[key.Length..]);
+
+        uint Last(string key) => Number(Values(key).LastOrDefault("0"));
+
+        static uint Number(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
+    }
+}

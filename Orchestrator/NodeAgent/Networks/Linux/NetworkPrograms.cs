@@ -1,0 +1,71 @@
+using System.ComponentModel;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Linux;
+
+/// <summary>Runs the host's programs for networks: <c>ip</c>, <c>nft</c>, <c>conntrack</c>, <c>sysctl</c>.</summary>
+public sealed class NetworkPrograms(TimeProvider time)
+{
+    private const int LongestComplaint = 2000;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <param name="space">path of the network namespace that it runs in; empty: our own</param>
+    /// <param name="input">its standard input</param>
+    /// <returns>its standard output</returns>
+    /// <exception cref="NetworkException">it is missing, fails, or does not end</exception>
+    public async Task<string> RunAsync(
+        string space, ImmutableArray<string> command, string input, CancellationToken ct)
+    {
+        using var process = Start(space, command);
+        var answer = await process.CaptureAsync(input, Patience, time, ct)
+            ?? throw new NetworkException($"{command[0]} did not finish within {Patience.TotalSeconds} seconds");
+        return answer.ExitCode == 0 ? answer.Output : throw Failed(command, answer.Errors);
+    }
+
+    /// <summary>A program is where the thread is that starts it: so no other one needs to lead it there.</summary>
+    private static ChildProcess Start(string space, ImmutableArray<string> command)
+    {
+        ChildProcess? process = null;
+        NamespaceThread.Run(space, () => process = Start(command));
+        return process!;
+    }
+
+    private static ChildProcess Start(ImmutableArray<string> command)
+    {
+        var start = ChildProcess.Piped(command[0], command.Skip(1));
+        start.Environment.Clear();
+        start.Environment["PATH"] = ChildProcess.DefaultPath;
+        start.Environment["LC_ALL"] = "C";
+        try
+        {
+            return ChildProcess.Start(start);
+        }
+        catch (Win32Exception e) when (e.NativeErrorCode == Errno.ENOENT)
+        {
+            throw Missing(command[0]);
+        }
+        catch (Win32Exception e)
+        {
+            throw new NetworkException($"cannot run {command[0]}: {e.Message}", e);
+        }
+    }
+
+    private static NetworkException Failed(ImmutableArray<string> command, string complaint)
+    {
+        var words = complaint.Trim();
+        return new NetworkException(
+            $"{command[0]}: {(words.Length > LongestComplaint ? words[..LongestComplaint] + " …" : words)}");
+    }
+
+    private static NetworkException Missing(string program)
+    {
+        var package = program switch
+        {
+            "ip" or "bridge" => "iproute2",
+            "nft" => "nftables",
+            "sysctl" => "procps",
+            _ => program,
+        };
+        return new NetworkException($"the program {program} is missing on this host: install the package {package}");
+    }
+}

@@ -1,0 +1,24 @@
+namespace Orchestrator.NodeAgent.Networks.Linux;
+
+/// <summary>Programs of the host that networks are made with.</summary>
+internal static class ProgramFiles
+{
+    private const UnixFileMode Executable =
+        UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+
+    private static readonly ImmutableArray<string> Folders =
+        ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+
+    /// <summary>With the Debian packages that hold them.</summary>
+    private static readonly ImmutableArray<(string Program, string Package)> Needed =
+        [("ip", "iproute2"), ("bridge", "iproute2"), ("nft", "nftables"), ("conntrack", "conntrack"),
+            ("nsenter", "util-linux")];
+
+    internal static bool Has(string program) => Folders
+        .Select(folder => Path.Combine(folder, program))
+        .Any(path => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0);
+
+    /// <returns>programs that are missing, each with the package to install</returns>
+    internal static ImmutableArray<(string Program, string Package)> Missing(Func<string, bool> has) =>
+        [.. Needed.Where(needed => !has(needed.Program))];
+}

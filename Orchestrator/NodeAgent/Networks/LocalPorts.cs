@@ -1,0 +1,86 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>
+/// Ports of this host (mode=host) that lead to its tasks with networks: the runtime binds none for these, so their
+/// numbers are chosen and told here.
+/// </summary>
+internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskRecord>> tasks, Func<bool> hasEngine)
+{
+    private readonly Lock _gate = new();
+    private ImmutableArray<PublishedTask> _published = [];
+
+    /// <summary>The task has a network namespace of its own with addresses that other nodes know.</summary>
+    public static bool IsForItself(Assignment task) => task.Networks.Any(joined => joined.Address.Length > 0);
+
+    /// <summary>Others may send it connections.</summary>
+    public static bool MayServe(TaskRecord task) =>
+        task.Status.State == TaskState.Running && IsForItself(task.Assignment);
+
+    /// <summary>A running container, with the ports that lead to it.</summary>
+    public static ContainerObservation AddTo(ContainerObservation container, TaskRecord task) =>
+        container.State == ContainerState.Running && IsForItself(task.Assignment)
+            ? container with { Ports = NumbersOf(task) }
+            : container;
+
+    /// <summary>A task has changed.</summary>
+    public void Look()
+    {
+        lock (_gate)
+        {
+            ImmutableArray<PublishedTask> now = [.. tasks().Where(IsPublished).Select(Published)];
+            if (now.Select(KeyOf).SequenceEqual(_published.Select(KeyOf), StringComparer.Ordinal))
+                return;
+            _published = now;
+            network.Publish(now);
+        }
+    }
+
+    /// <summary>As with ports that an engine binds: from the start of the container to its end.</summary>
+    private bool IsPublished(TaskRecord task) =>
+        task.Status is { Ports.IsEmpty: false, State: TaskState.Starting or TaskState.Running }
+        && (IsForItself(task.Assignment) || NeedsLoopbackRule(task));
+
+    /// <summary>
+    /// Engines before 28 let neighbours reach a port that they bind on 127.0.0.1. Such a task is reported without its
+    /// ports, which installs the host's rules.
+    /// </summary>
+    private bool NeedsLoopbackRule(TaskRecord task) =>
+        task.Status.Ports.Any(port => port.HostIp.StartsWith("127.", StringComparison.Ordinal)) && hasEngine();
+
+    private static PublishedTask Published(TaskRecord task) => new(
+        task.TaskId,
+        [
+            .. task.Assignment.Networks.Where(joined => joined.Address.Length > 0).Select(joined => new NetworkAddress
+            {
+                Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
+            }),
+        ],
+        IsForItself(task.Assignment) ? task.Status.Ports : []);
+
+    private static string KeyOf(PublishedTask task) =>
+        $"{task.Task} {string.Join(' ', task.Ports.Select(port => $"{port.Protocol}{port.HostIp}:{port.Published}"))}";
+
+    /// <summary>A number that was chosen once stays.</summary>
+    private static ImmutableArray<PortConfig> NumbersOf(TaskRecord task) =>
+    [
+        .. task.Assignment.HostPorts.Select(port => port.Published > 0
+            ? port
+            : task.Status.Ports.FirstOrDefault(known => known with { Published = 0 } == port)
+                ?? port with { Published = FreeNumber(port.Protocol) }),
+    ];
+
+    /// <summary>A free port, as the host gives it to a program that asks for no certain one.</summary>
+    private static uint FreeNumber(PortProtocol protocol)
+    {
+        using var socket = protocol == PortProtocol.Udp
+            ? new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp)
+            : new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Any, 0));
+        return (uint)((IPEndPoint)socket.LocalEndPoint!).Port;
+    }
+}

@@ -1,0 +1,35 @@
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>Finds the services and tasks that service names lead to. Pure.</summary>
+internal sealed class NameBackends(NetworkView view)
+{
+    private readonly ILookup<string, RoutedService> _services = view.Services.Values.ToLookup(
+        service => Namespaces.Qualify(service.Namespace, service.Name), StringComparer.OrdinalIgnoreCase);
+
+    private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
+
+    /// <summary>The listed services that are on the name's network.</summary>
+    public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
+        name.Spec.Services.SelectMany(listed => _services[Namespaces.Qualify(name.Namespace, listed)])
+            .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == name.Spec.Network));
+
+    /// <summary>All tasks with an address on the name's network, ready or not.</summary>
+    public IEnumerable<NameBackend> TasksOf(RoutedName name) =>
+        from service in ServicesOf(name)
+        from task in _tasks[service.Id]
+        from address in task.Addresses
+        where address.Network == name.Spec.Network
+        select new NameBackend(service, task, address, task.Serves || (name.Spec.PublishNotReady && task.IsWanted));
+
+    /// <summary>The ports of the name that lead to a mesh port of the service.</summary>
+    public static IEnumerable<MappedPort> MeshPortsOf(RoutedName name, RoutedService service)
+    {
+        var mesh = service.Http?.MeshPorts ?? [];
+        return name.Spec.Ports.IsEmpty
+            ? mesh.Select(port => new MappedPort { Port = port, TargetPort = port })
+            : name.Spec.Ports.Where(port => port.Protocol == PortProtocol.Tcp && mesh.Contains(port.TargetPort));
+    }
+}
+
+/// <param name="IsPublished">new connections may go to it</param>
+internal sealed record NameBackend(RoutedService Service, RoutedTask Task, NetworkAddress Address, bool IsPublished);

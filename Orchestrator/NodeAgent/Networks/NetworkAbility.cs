@@ -1,0 +1,45 @@
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>Finds out whether a host can have networks, without touching what it has.</summary>
+internal static class NetworkAbility
+{
+    /// <summary>Everything that a router is made of, in a namespace that ends with the command.</summary>
+    private static readonly ImmutableArray<string> Rehearsal =
+    [
+        "unshare", "--net", "--", "sh", "-c", """
+            ip link add vx0 type vxlan id 1 dstport 4789 || { echo 'VXLAN (module vxlan)' >&2; exit 1; }
+            nft -f - || { echo 'nf_tables with its egress hook (Linux 5.16 and later)' >&2; exit 1; }
+            """,
+    ];
+
+    /// <returns>why it can have none, and what to do; empty when it can</returns>
+    internal static async Task<string> ProblemAsync(NetworkPrograms programs, CancellationToken ct)
+    {
+        if (Words(Environment.IsPrivilegedProcess, ProgramFiles.Has) is { Length: > 0 } problem)
+            return problem;
+        try
+        {
+            await programs.RunAsync("", Rehearsal, RouterRules.Text(1), ct);
+            return "";
+        }
+        catch (NetworkException e)
+        {
+            return $"this host's kernel lacks a feature that networks require: {e.Message}";
+        }
+    }
+
+    /// <returns>empty when neither rights nor programs are missing</returns>
+    internal static string Words(bool isRoot, Func<string, bool> has)
+    {
+        if (!isRoot)
+            return "networks need root: run the daemon as root on this host";
+        var missing = ProgramFiles.Missing(has);
+        return missing.IsEmpty
+            ? ""
+            : $"networks need {string.Join(", ", missing.Select(pair => pair.Program))}: "
+                + $"apt-get install {string.Join(' ', missing.Select(pair => pair.Package).Distinct())}";
+    }
+}

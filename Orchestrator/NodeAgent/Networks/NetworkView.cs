@@ -1,0 +1,89 @@
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>All that the managers have said of the networks, one <see cref="NetworkSet"/> after the other.</summary>
+internal sealed record NetworkView
+{
+    internal static readonly NetworkView Empty = new();
+
+    /// <summary>More than a node ends while another one's daemon is away.</summary>
+    private const int MostFormer = 500;
+
+    /// <summary>Of the last set that is in it; 0 before the first one.</summary>
+    internal ulong Number { get; init; }
+
+    /// <summary>Number of this node; 0 until it is told.</summary>
+    internal int Self { get; init; }
+
+    internal int DataPort { get; init; } = Defaults.DataPort;
+
+    internal ImmutableSortedDictionary<int, RoutedNode> Nodes { get; init; } =
+        ImmutableSortedDictionary<int, RoutedNode>.Empty;
+
+    internal ImmutableSortedDictionary<string, RoutedNetwork> Networks { get; init; } = Ordinal<RoutedNetwork>();
+
+    internal ImmutableSortedDictionary<string, RoutedService> Services { get; init; } = Ordinal<RoutedService>();
+
+    internal ImmutableSortedDictionary<string, RoutedTask> Tasks { get; init; } = Ordinal<RoutedTask>();
+
+    /// <summary>Service names, by id.</summary>
+    internal ImmutableSortedDictionary<string, RoutedName> Names { get; init; } = Ordinal<RoutedName>();
+
+    internal ProxySettings? Proxy { get; init; }
+
+    /// <summary>By host.</summary>
+    internal ImmutableSortedDictionary<string, ServedCertificate> Certificates { get; init; } =
+        Ordinal<ServedCertificate>();
+
+    /// <summary>Tasks that this node had, the last ones: others may not have heard yet that they are gone.</summary>
+    internal ImmutableArray<RoutedTask> Former { get; init; } = [];
+
+    /// <returns>null when sets between the two are missing</returns>
+    internal NetworkView? With(NetworkSet set)
+    {
+        if (!set.Complete && set.AppliesTo != Number)
+            return null;
+        var before = set.Complete ? Empty : this;
+        var tasks = before.Tasks.RemoveRange(set.GoneTasks.Select(id => id.Value))
+            .SetItems(set.Tasks.Select(task => KeyValuePair.Create(task.Id.Value, task)));
+        var gone = (set.Complete ? Tasks.Keys : set.GoneTasks.Select(id => id.Value))
+            .Where(id => !tasks.ContainsKey(id)).Select(id => Tasks.GetValueOrDefault(id)).OfType<RoutedTask>();
+        return new NetworkView
+        {
+            Number = set.ResultsIn,
+            Self = set.Self,
+            DataPort = set.DataPort,
+            Nodes = before.Nodes.RemoveRange(set.GoneNodes)
+                .SetItems(set.Nodes.Select(node => KeyValuePair.Create(node.Number, node))),
+            Networks = before.Networks.RemoveRange(set.GoneNetworks.Select(id => id.Value))
+                .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
+            Services = before.Services.RemoveRange(set.GoneServices.Select(id => id.Value))
+                .SetItems(set.Services.Select(service => KeyValuePair.Create(service.Id.Value, service))),
+            Tasks = tasks,
+            Names = before.Names.RemoveRange(set.GoneNames)
+                .SetItems(set.Names.Select(name => KeyValuePair.Create(name.Id, name))),
+            Proxy = set.Proxy ?? before.Proxy,
+            Certificates = before.Certificates.RemoveRange(set.GoneCertificates)
+                .SetItems(set.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
+            Former = [.. Former.Concat(gone.Where(task => task.Node == set.Self)).TakeLast(MostFormer)],
+        };
+    }
+
+    /// <summary>Everything in one set, which makes the same view again.</summary>
+    internal NetworkSet Whole() => new()
+    {
+        Complete = true,
+        ResultsIn = Number,
+        Self = Self,
+        DataPort = DataPort,
+        Nodes = [.. Nodes.Values],
+        Networks = [.. Networks.Values],
+        Services = [.. Services.Values],
+        Tasks = [.. Tasks.Values],
+        Names = [.. Names.Values],
+        Proxy = Proxy,
+        Certificates = [.. Certificates.Values],
+    };
+
+    private static ImmutableSortedDictionary<string, T> Ordinal<T>() =>
+        ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
+}

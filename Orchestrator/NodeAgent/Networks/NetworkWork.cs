@@ -1,0 +1,490 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.Firewall;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Policies;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>All that the kernel is to carry, at one moment.</summary>
+/// <param name="Published">ports of the host's own that lead to tasks of this node</param>
+/// <param name="Joining">tasks that were made ready here, by id</param>
+internal sealed record NetworkWishes(
+    NetworkView View, ImmutableArray<PublishedTask> Published, ImmutableDictionary<TaskId, TaskNetworks> Joining)
+{
+    /// <summary>Networks that tasks of this node are on, or are about to be.</summary>
+    internal ImmutableArray<RoutedNetwork> Networks =>
+    [
+        .. View.Networks.Values
+            .Concat(Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network))
+            .Where(network => network.ForeignDriver.Length == 0)
+            .DistinctBy(network => network.Id),
+    ];
+
+    /// <summary>A host whose cluster uses no networks stays as it is.</summary>
+    internal bool NeedARouter => Networks.Any(network => !network.Ingress) || !Published.IsEmpty
+        || !Joining.IsEmpty
+        || View.Services.Values.Any(service => !service.Ports.IsEmpty || service.Http is { Routes.IsEmpty: false })
+        || View.Tasks.Values.Any(task => task.Node == View.Self && !task.Addresses.IsEmpty);
+}
+
+/// <summary>
+/// Makes the kernel carry what is wished, by the differences to what it carries. Used by one caller at a time, but for
+/// <see cref="KeepAsync"/>, which may take long.
+/// </summary>
+internal sealed partial class NetworkWork : IDisposable
+{
+    private const int UsualMtu = 1500;
+
+    /// <summary>Of a port of a single address of the host.</summary>
+    private static readonly string NoRoom =
+        $"(limit reached: ports can be published on at most {OverlayAddresses.MostEntries} addresses of a host)";
+
+    private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
+
+    private readonly NetworkPrograms _programs;
+    private readonly NodeNetworkSettings _settings;
+    private readonly ILogger _logger;
+    private readonly HostFirewall _firewall;
+    private readonly PortGuard _guard;
+    private readonly Router _router;
+    private readonly Tunnel _tunnel;
+    private readonly HelperLauncher _helper;
+    private readonly ClientFlows _flows;
+    private readonly HostUdpFlows _udpFlows;
+    private readonly ExtraRoutes _extraRoutes;
+
+    /// <summary>Chains of networks that are carried no more, on which interfaces may still be.</summary>
+    private readonly HashSet<string> _former = [];
+
+    /// <summary>What the router holds; null: nobody knows.</summary>
+    private RouterState? _state;
+
+    /// <summary>All of it is in force; null: perhaps nothing is.</summary>
+    private volatile NetworkWishes? _done;
+
+    /// <summary>The view whose clients have been seen to; null: a daemon before this one did it.</summary>
+    private NetworkView? _rotation;
+    private LocalPortPlan _local = LocalPortPlan.Empty;
+
+    /// <summary>Counts how often the router or its way to the others was made anew, or a network grew.</summary>
+    private volatile int _made = 1;
+
+    /// <summary>How often it had been when <see cref="KeepAsync"/> began that has seen to all last.</summary>
+    private volatile int _kept;
+    private string _hostRules = "";
+    private string _hostListing = "";
+    private string _names = "";
+    private DataLink? _link;
+    private int _deviceMtu = UsualMtu;
+
+    private NetworkWork(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace space, ILogger logger)
+    {
+        (_programs, _settings, _logger) = (programs, settings, logger);
+        _firewall = new HostFirewall(programs, settings);
+        _guard = new PortGuard(settings.HostSpace);
+        _router = new Router(programs, settings, space);
+        _tunnel = new Tunnel(programs, settings);
+        _helper = new HelperLauncher(
+            new HelperOptions(settings.Directory, settings.NamesFile, space.Path, settings.Plugin, settings.Resolvers)
+            {
+                ProxyDirectory = settings.ProxyDirectory,
+            },
+            settings.Binary, TimeProvider.System);
+        _flows = new ClientFlows(programs, space.Path, TimeProvider.System);
+        _udpFlows = new HostUdpFlows(programs, settings);
+        _extraRoutes = new ExtraRoutes(programs, space.Path);
+        Connector = new Connector(programs, space.Path, Environment.ProcessId);
+        Policies = new PolicyEnforcer(programs, space.Path, logger);
+        Proxy = new ProxyKeeper(programs, settings, space.Path, TimeProvider.System, logger);
+    }
+
+    internal Connector Connector { get; }
+
+    internal PolicyEnforcer Policies { get; }
+
+    internal ProxyKeeper Proxy { get; }
+
+    /// <summary>As in the router's rules.</summary>
+    internal MeshDiversion Mesh { get; private set; } = MeshDiversion.None;
+
+    /// <summary>Path of the router's namespace.</summary>
+    internal string Space => _router.Space;
+
+    /// <summary>Longest packet of the host itself.</summary>
+    internal int DeviceMtu => _deviceMtu;
+
+    /// <summary>Longest packet of a task.</summary>
+    internal int Mtu => _link?.Mtu ?? DataLink.MtuOver(UsualMtu, AddressFamily.InterNetwork);
+
+    /// <summary>Published ports that lead to no task here, each with why, as people read them.</summary>
+    internal ImmutableArray<string> TakenPorts { get; private set; } = [];
+
+    /// <summary>Tasks may join: there is a helper for the router, and the host's firewall lets it work.</summary>
+    internal bool IsKept => _kept == _made;
+
+    internal static async Task<NetworkWork> CreateAsync(
+        NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
+    {
+        var space = await RouterNamespace.FindAsync(programs, settings.HostSpace, ct);
+        var work = new NetworkWork(programs, settings, space, logger);
+        await work.Proxy.AdoptAsync(ct);
+        return work;
+    }
+
+    /// <summary>All ways and rules are in force when it returns.</summary>
+    /// <param name="look">look at all that others may have changed, too</param>
+    /// <param name="routed">called as soon as the router has the routes and rules, even if a later part fails</param>
+    /// <exception cref="NetworkException">it cannot be done; the next call begins anew</exception>
+    internal async Task ApplyAsync(NetworkWishes wishes, bool look, Action routed, CancellationToken ct)
+    {
+        try
+        {
+            if (_state is null || look || !SameWays(_done?.View, wishes.View))
+                await StandAsync(wishes.View, ct);
+            await Policies.FilterAsync(wishes, isUnknown: _state is null, ct);
+            _local = _local.Next(wishes.Published);
+            await RouteAsync(wishes, look, routed, ct);
+            await PublishAsync(wishes, look, ct);
+            await Policies.ShapeAsync(wishes.View, Mtu, ct);
+            if (look)
+                await EndFormerAsync(ct);
+            var hasGrown = wishes.View.Networks.Any(network => network.Value.ExtraSubnets.Length
+                > _done?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
+            var mustSave = PolicyEnforcer.HavePoliciesChanged(_done?.View, wishes.View);
+            _done = wishes;
+            if (mustSave || hasGrown)
+                _made++;
+        }
+        catch
+        {
+            (_state, _done, _hostListing) = (null, null, "");
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Sees to what no connection waits for: that tasks can join and ask for names, and what others may have changed.
+    /// </summary>
+    /// <param name="look">look at all of it, not only whether the helper lives</param>
+    /// <returns>what the kernel carries; null when that is not certain, and nothing was done</returns>
+    /// <exception cref="NetworkException">it cannot be done</exception>
+    internal async Task<NetworkView?> KeepAsync(bool look, CancellationToken ct)
+    {
+        var router = _made;
+        if (_done is not { View: var view })
+            return null;
+        await _extraRoutes.AddAsync(view.Networks.Values, ct);
+        if (!look && IsKept)
+        {
+            await _helper.EnsureAsync(ct);
+            return view;
+        }
+        await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(InnerPort(view), ct));
+        await Connector.MendAsync(ct);
+        await _programs.RunAsync(_router.Space, Nft, DnsServers.Elements(_settings.Resolvers), ct);
+        _kept = router;
+        return view;
+    }
+
+    /// <summary>Whether the host has all rules that it was given. Changes nothing.</summary>
+    internal async Task<bool> HasRulesAsync(CancellationToken ct) => _done is null
+        || (await ListAsync(ct) == _hostListing && await _firewall.IsOpenAsync(InnerPort(_done.View), ct));
+
+    /// <summary>Nothing is left of it.</summary>
+    internal async Task RemoveAsync(CancellationToken ct)
+    {
+        if (!await _router.IsFreeAsync(ct))
+            return;
+        (_state, _done, _hostListing, _link) = (null, null, "", null);
+        _guard.Keep([], look: false);
+        if (Directory.Exists(_settings.Directory))
+            await _helper.EndAsync();
+        await Proxy.RemoveAsync(ct);
+        await _router.RemoveAsync(ct);
+        if (HostDevice.Read(await _programs.RunAsync(_settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct))
+            .Any(device => device.Name == _settings.TunnelDevice))
+            await _tunnel.RemoveAsync(ct);
+        await _firewall.CloseAsync(ct);
+        await new HostForwarding(_programs, _settings).RestoreAsync(ct);
+        await _programs.RunAsync(
+            _settings.HostSpace, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
+        File.Delete(_settings.NamesFile);
+        if (Directory.Exists(_settings.Directory))
+            Directory.Delete(_settings.Directory, recursive: true);
+    }
+
+    public void Dispose()
+    {
+        _guard.Dispose();
+        Connector.Dispose();
+        Proxy.Dispose();
+    }
+
+    /// <summary>The router is there, with the way to the others.</summary>
+    private async Task StandAsync(NetworkView view, CancellationToken ct)
+    {
+        var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : _settings.DataAddress;
+        if (!IPAddress.TryParse(text, out var address))
+            throw new NetworkException("the managers have not sent this node's address yet");
+        var devices = HostDevice.Read(
+            await _programs.RunAsync(_settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct));
+        var device = devices.FirstOrDefault(device => device.Addresses.Contains(address));
+        var mtu = device?.Mtu ?? UsualMtu;
+
+        // An address that is translated on the way is on none of them.
+        var link = new DataLink(
+            view.Self, DataPlan.PortOf(view), device is null ? null : address,
+            DataLink.MtuOver(DataPlan.Encrypts(view) ? mtu - DataPlan.Overhead : mtu, address.AddressFamily));
+
+        // What takes frames in the open and what takes encrypted ones may change places.
+        var seen = await _router.SeeAsync(ct);
+        var linked = seen.Link == $"{link}";
+        if (seen.Link is not null && !linked)
+        {
+            await TryAsync(Nft, RouterRules.Patience, ct);
+            await _router.EndLinkAsync(ct);
+        }
+        await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
+        if (seen.Stands && _link is not null)
+            await _router.KeepHostAsync(ct);
+        else
+            await _router.MakeAsync(seen.Stands, ct);
+        if (!linked)
+            await _router.MakeLinkAsync(link, ct);
+        if (!seen.Stands || !linked)
+        {
+            _state = null;
+            _made++;
+        }
+        if (!seen.Stands)
+            RouterMade(_logger, _router.Space);
+        (_link, _deviceMtu) = (link, mtu);
+    }
+
+    /// <summary>Ways first, then the rules that send connections there, then what nobody uses any more.</summary>
+    private async Task RouteAsync(NetworkWishes wishes, bool look, Action routed, CancellationToken ct)
+    {
+        var mesh = Proxy.Mesh;
+        var wanted = RouterState.Of(wishes.View, wishes.Networks, _local.Ports, _settings.HasIpv6, mesh);
+        var before = _state is null ? await _router.RemainsAsync(ct) : new RouterRemains([], _state.Links);
+        var redirected = wanted.KeepFormerRoutes(before.Links);
+        var change = _state is null
+            ? RouterChange.Anew(before.Chains, before.Links, wanted, wishes.View.Self)
+            : RouterChange.Between(_state, wanted);
+        await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
+        await RunAsync(["ip", "-batch", "-"], change.Links, ct);
+        await RunAsync(Nft, change.Rules, ct);
+        Mesh = mesh;
+        routed();
+        WriteNames(wishes);
+        if (change.Leftovers.Length > 0)
+            await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);
+        _state = wanted;
+        _former.ExceptWith(wanted.Chains.Keys);
+        _former.UnionWith(change.FormerNetworks);
+        await ResetChangedNamesAsync(wishes.View, ct);
+        if (HaveTasksLeft(wishes.View) || (look && redirected.Count > 0))
+            await MoveClientsAsync(wishes, wanted, redirected, ct);
+        else
+            _rotation = wishes.View;
+    }
+
+    /// <summary>An interface may be on its network for longer than the cluster has it.</summary>
+    private async Task EndFormerAsync(CancellationToken ct)
+    {
+        foreach (var chain in _former.ToArray())
+            if (await TryAsync(Nft, RouterChange.End(chain), ct))
+                _former.Remove(chain);
+    }
+
+    /// <summary>A steady UDP sender would otherwise keep a service or port that its name no longer leads to.</summary>
+    private async Task ResetChangedNamesAsync(NetworkView view, CancellationToken ct)
+    {
+        if (ReferenceEquals(_rotation?.Names, view.Names))
+            return;
+        var changed = AddressesOf((_rotation ?? view).Names.Values
+            .Where(old => _rotation is null || view.Names.GetValueOrDefault(old.Id) is not { } now
+                || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
+                || !now.Spec.Ports.SequenceEqual(old.Spec.Ports))
+            .Select(name => name.Address).OfType<NetworkAddress>());
+        if (changed.Count == 0)
+            return;
+        try
+        {
+            foreach (var family in Conntrack.Families(_settings.HasIpv6))
+                await _flows.ResetUdpAsync(family, changed, ct);
+        }
+        catch (NetworkException e)
+        {
+            ClientsStay(_logger, e.Message);
+        }
+    }
+
+    private bool HaveTasksLeft(NetworkView view) => _rotation is null || !_rotation.Tasks.Values.All(task =>
+        view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
+
+    /// <summary>Who has no connection yet with a task that gets no new clients any more goes to another one.</summary>
+    /// <param name="redirected">addresses of former tasks, whose routes go with their last connection</param>
+    private async Task MoveClientsAsync(
+        NetworkWishes wishes, RouterState state, HashSet<IPAddress> redirected, CancellationToken ct)
+    {
+        var view = wishes.View;
+        var leaving = AddressesOf(view.Tasks.Values.Where(task => !task.Serves).SelectMany(task => task.Addresses));
+        var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
+        known.UnionWith(AddressesOf(wishes.Joining.Values.SelectMany(task => task.Networks)
+            .Select(joined => new NetworkAddress
+            {
+                Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
+            })));
+        var former = AddressesOf((_rotation ?? view).Tasks.Values.SelectMany(task => task.Addresses));
+        former.UnionWith(redirected);
+        var unused = redirected.ToHashSet();
+        redirected.ExceptWith(known);
+
+        // A daemon before this one may have known others.
+        var subnets = wishes.Networks
+            .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
+            .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
+        try
+        {
+            foreach (var family in Conntrack.Families(_settings.HasIpv6))
+                unused.ExceptWith(await _flows.EndAsync(
+                    family, leaving,
+                    address => !known.Contains(address)
+                        && (former.Contains(address) || subnets.Any(subnet => subnet.Contains(address))),
+                    redirected, ct));
+            _rotation = view;
+        }
+        catch (NetworkException e)
+        {
+            ClientsStay(_logger, e.Message);
+        }
+        if (unused.Count > 0)
+            await TryAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
+    }
+
+    private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
+    [
+        .. addresses.SelectMany(address => new[] { address.Address, address.Address6 })
+            .Select(text => IPAddress.TryParse(text, out var address) ? address : null)
+            .OfType<IPAddress>(),
+    ];
+
+    private async Task PublishAsync(NetworkWishes wishes, bool look, CancellationToken ct)
+    {
+        var local = _local.Ports;
+        var everywhere = wishes.View.Services.Values.SelectMany(service => service.Ports)
+            .Where(port => port.Published > 0)
+            .Select(port => new LocalPortKey(port.Protocol, null, port.Published))
+            .Concat(ProxyRules.GatewayPorts(wishes.View).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
+            .Concat(local.Select(port => port.Key))
+            .ToHashSet();
+        var taken = _guard.Keep(everywhere, look);
+        var reserved = everywhere.SelectMany(PortGuard.ReservedOf).ToHashSet();
+        LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. reserved];
+        TakenPorts =
+        [
+            .. taken.Where(port => !reserved.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
+                .Concat(_local.Unfit.Select(port => $"{port} {NoRoom}"))
+                .Order(StringComparer.Ordinal),
+        ];
+        var rules = HostRules.Text(
+            everywhere.Where(port => port.Address is null && !taken.ContainsKey(port)),
+            local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted,
+            wishes.View.Tasks.Values.Any(task => task.Node == wishes.View.Self && task.Namespace.Length > 0));
+        if (rules == _hostRules && _hostListing.Length > 0 && (!look || await ListAsync(ct) == _hostListing))
+            return;
+        await _programs.RunAsync(_settings.HostSpace, Nft, rules, ct);
+        if (_hostListing.Length > 0 && rules == _hostRules)
+            RulesPutBack(_logger);
+        try
+        {
+            await _udpFlows.ResetAsync(
+                everywhere.Except(taken.Keys), excepted, rulesWereLost: look || _hostListing.Length == 0, ct);
+        }
+        catch (NetworkException e)
+        {
+            UdpFlowsStay(_logger, e.Message);
+        }
+        _hostRules = rules;
+        _hostListing = await ListAsync(ct);
+    }
+
+    private static int InnerPort(NetworkView view) => DataPlan.Encrypts(view) ? DataPlan.PortOf(view) : 0;
+
+    /// <returns>empty when the table is not there</returns>
+    private async Task<string> ListAsync(CancellationToken ct)
+    {
+        try
+        {
+            return await _programs.RunAsync(
+                _settings.HostSpace, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct);
+        }
+        catch (NetworkException)
+        {
+            return "";
+        }
+    }
+
+    /// <summary>Whether nodes are reached as before.</summary>
+    private static bool SameWays(NetworkView? before, NetworkView after) =>
+        before is not null && before.Self == after.Self && before.DataPort == after.DataPort
+        && before.Nodes.Values.SequenceEqual(after.Nodes.Values);
+
+    private void WriteNames(NetworkWishes wishes)
+    {
+        var table = DnsTables.Of(wishes.View, wishes.Networks, wishes.Joining.Values);
+        var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
+        var path = _settings.NamesFile;
+        if (text == _names && File.Exists(path))
+            return;
+        Directory.CreateDirectory(_settings.MemoryDirectory);
+        File.WriteAllText(path + ".new", text);
+        File.SetUnixFileMode(path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        File.Move(path + ".new", path, overwrite: true);
+        _names = text;
+    }
+
+    private async Task RunAsync(ImmutableArray<string> command, string input, CancellationToken ct)
+    {
+        if (input.Length > 0)
+            await _programs.RunAsync(_router.Space, command, input, ct);
+    }
+
+    /// <summary>For what may be gone already, or not be free yet.</summary>
+    private async Task<bool> TryAsync(ImmutableArray<string> command, string input, CancellationToken ct)
+    {
+        try
+        {
+            await _programs.RunAsync(_router.Space, command, input, ct);
+            return true;
+        }
+        catch (NetworkException e)
+        {
+            NotDone(_logger, e.Message);
+            return false;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Information, "Networks are routed in namespace {Space}")]
+    private static partial void RouterMade(ILogger logger, string space);
+
+    [LoggerMessage(LogLevel.Warning, "Restored the rules for published ports, which were removed externally")]
+    private static partial void RulesPutBack(ILogger logger);
+
+    [LoggerMessage(LogLevel.Debug, "Network resource is already removed or still in use: {What}")]
+    private static partial void NotDone(ILogger logger, string what);
+
+    [LoggerMessage(LogLevel.Warning, "Active UDP senders may not reach a newly published port: {Reason}")]
+    private static partial void UdpFlowsStay(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "Clients may stay connected to tasks that are stopping: {Reason}")]
+    private static partial void ClientsStay(ILogger logger, string reason);
+}

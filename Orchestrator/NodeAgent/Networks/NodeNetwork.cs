@@ -1,0 +1,549 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>
+/// The networks of this host: takes what the managers and the agent say, and makes the kernel carry it. What it has
+/// made goes on without it.
+/// </summary>
+/// <remarks>
+/// Three loops. Connections depend on the first one, which therefore never waits for the disk or for a slow program.
+/// The second one passes what the first has applied on to the proxy, and then acknowledges it. The third does the rest.
+/// </remarks>
+public sealed partial class NodeNetwork : INodeNetwork, IDisposable
+{
+    /// <summary>Changes that come together are made together, but for those that a task waits for.</summary>
+    private static readonly TimeSpan Gather = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Without a helper no task finds a name; whether it lives costs a look at three files.</summary>
+    private static readonly TimeSpan HelperLook = TimeSpan.FromSeconds(2);
+
+    private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), Jitter: 0);
+
+    private readonly NodeNetworkSettings _settings;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly NetworkPrograms _programs;
+    private readonly Signal _signal;
+    private readonly Signal _keep;
+    private readonly Signal _hurry;
+    private readonly Signal _proxy;
+    private readonly DemandWatch _demand;
+    private readonly ViewFile _saved;
+    private readonly ClientNamespaces _namespaces;
+    private readonly SemaphoreSlim _working = new(1);
+    private readonly SemaphoreSlim _keeping = new(1);
+    private readonly Lock _gate = new();
+    private readonly List<WaitingTask> _waiting = [];
+
+    private NetworkWishes _wishes = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
+    private NodeNetworking _description;
+    private NetworkWork? _work;
+    private RoutedWishes? _routed;
+    private ulong _inForce;
+    private volatile bool _removed;
+
+    /// <summary>Why tasks cannot join networks, though this host carries them; empty when they can.</summary>
+    private volatile string _obstacle = "";
+
+    /// <summary>Counts complete sets: each begins a count of its own.</summary>
+    private int _count;
+
+    public NodeNetwork(NodeNetworkSettings settings, TimeProvider time, ILoggerFactory loggers)
+    {
+        (_settings, _time, _logger) = (settings, time, loggers.For("Networking.NodeNetwork"));
+        _programs = new NetworkPrograms(time);
+        (_signal, _keep, _hurry, _proxy) = (new Signal(time), new Signal(time), new Signal(time), new Signal(time));
+        _demand = new DemandWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
+        _saved = new ViewFile(settings);
+        _namespaces = new ClientNamespaces(settings.NamesFile);
+        _description = new NodeNetworking
+        {
+            DataAddress = settings.DataAddress,
+            Error = NetworkAbility.Words(Environment.IsPrivilegedProcess, ProgramFiles.Has),
+            Routes = HostRoutes.Read(settings.HostSpace),
+            SupportsExtraSubnets = true,
+        };
+    }
+
+    public NodeNetworking Description => Volatile.Read(ref _description);
+
+    public ulong InForce => Volatile.Read(ref _inForce);
+
+    public Action Changed { get; set; } = static () => { };
+
+    public void Take(NetworkSet set)
+    {
+        lock (_gate)
+        {
+            if (set.Complete)
+            {
+                _count++;
+                Volatile.Write(ref _inForce, 0);
+            }
+            if (_wishes.View.With(set) is { } view)
+                _wishes = _wishes with { View = view };
+            else
+                SetMissing(_logger, set.AppliesTo, _wishes.View.Number);
+        }
+        if (_demand.IsUrgent)
+            _hurry.Set();
+        _signal.Set();
+    }
+
+    public ImmutableArray<ServiceId> TakeDemand() => _demand.Take();
+
+    public RoutedNetwork? Find(NetworkId id)
+    {
+        lock (_gate)
+            return _wishes.View.Networks.GetValueOrDefault(id.Value);
+    }
+
+    public void Publish(ImmutableArray<PublishedTask> tasks)
+    {
+        lock (_gate)
+            _wishes = _wishes with { Published = tasks };
+        _signal.Set();
+    }
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task[] loops = [CarryAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token)];
+        await Task.WhenAny(loops);
+        await stop.CancelAsync();
+        await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll([.. loops, _demand.EndAsync()]);
+    }
+
+    public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
+    {
+        if (task.Networks.All(network => network.Network.ForeignDriver.Length > 0))
+            return new PreparedNetworks([.. task.Networks.Select(_ => "")], "");
+        if (Description.Error is { Length: > 0 } problem)
+            throw new NetworkException(problem);
+        var waiting = new WaitingTask(task.Task);
+        lock (_gate)
+        {
+            _wishes = _wishes with { Joining = _wishes.Joining.SetItem(task.Task, task) };
+            _waiting.Add(waiting);
+        }
+        _hurry.Set();
+        _signal.Set();
+        try
+        {
+            var mtu = await waiting.Done.Task.WaitAsync(ct);
+            _work?.Policies.RequireLimits(task.Task);
+            return new PreparedNetworks(TaskAttachments.Of(task, mtu, _settings.HasIpv6), WriteResolver(task));
+        }
+        finally
+        {
+            lock (_gate)
+                _waiting.Remove(waiting);
+        }
+    }
+
+    public async Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct)
+    {
+        var connector = _work?.Connector ?? await FindConnectorAsync(ct);
+        ImmutableArray<Attachment> joins =
+        [
+            .. attachments.Where(text => text.Length > 0).Select(text => Attachment.Parse(text)
+                ?? throw new NetworkException($"'{text}' is not a valid network attachment")),
+        ];
+        await connector.JoinAsync(task, pid, joins, ct);
+        RoutedTask? routed;
+        lock (_gate)
+            routed = _wishes.View.Tasks.GetValueOrDefault(task.Value);
+        if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } gate)
+            OnDisk(() => _namespaces.Add(task.Value, gate.Address, pid));
+    }
+
+    public async Task ReleaseAsync(TaskId task, CancellationToken ct)
+    {
+        lock (_gate)
+            _wishes = _wishes with { Joining = _wishes.Joining.Remove(task) };
+        _signal.Set();
+        OnDisk(() =>
+        {
+            if (ResolverPath(task) is var resolver && File.Exists(resolver))
+                File.Delete(resolver);
+            _namespaces.Remove(task.Value);
+        });
+        if (_work is { } work)
+            await work.Connector.LeaveAsync(task, ct);
+    }
+
+    public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => _work is { } work
+        ? work.Connector.EndpointsAsync(ct)
+        : throw new NetworkException("the networks of this host are not ready yet");
+
+    public async Task RemoveAsync(CancellationToken ct)
+    {
+        await _working.WaitAsync(ct);
+        try
+        {
+            _removed = true;
+            await _keeping.WaitAsync(ct);
+            try
+            {
+                if (!Environment.IsPrivilegedProcess || !ProgramFiles.Missing(ProgramFiles.Has).IsEmpty)
+                    return;
+                _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
+                await _work.RemoveAsync(ct);
+                OnDisk(_namespaces.Clear);
+            }
+            finally
+            {
+                _keeping.Release();
+            }
+        }
+        finally
+        {
+            _working.Release();
+        }
+    }
+
+    /// <summary>Looks at what is in the way of tasks' traffic. Changes nothing.</summary>
+    /// <returns>null where no networks are used</returns>
+    /// <exception cref="NetworkException">this host cannot look</exception>
+    public async Task<NetworkFacts?> ExamineAsync(CancellationToken ct)
+    {
+        NetworkView view;
+        lock (_gate)
+        {
+            if (!_wishes.NeedARouter)
+                return null;
+            view = _wishes.View;
+        }
+        if (Description.Error.Length > 0 || _work is not { } work)
+            return new NetworkFacts { Error = Description.Error };
+        bool hasRules;
+        await _working.WaitAsync(ct);
+        try
+        {
+            hasRules = await work.HasRulesAsync(ct);
+        }
+        finally
+        {
+            _working.Release();
+        }
+        return new NetworkFacts
+        {
+            LacksRules = !hasRules,
+            BandwidthError = work.Policies.BandwidthError,
+            DataPort = view.DataPort,
+            DeviceMtu = work.DeviceMtu,
+            TaskMtu = work.Mtu,
+            Ways = await new ConnectivityCheck(_programs, _settings, work.Space, _time).RunAsync(view, work.Mtu, ct),
+        };
+    }
+
+    public void Dispose()
+    {
+        _work?.Dispose();
+        _working.Dispose();
+        _keeping.Dispose();
+    }
+
+    /// <summary>A task may resume before any manager has reached this daemon. The router outlives a daemon.</summary>
+    private async Task<Connector> FindConnectorAsync(CancellationToken ct)
+    {
+        var router = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
+        return File.Exists(router.Path)
+            ? new Connector(_programs, router.Path, Environment.ProcessId)
+            : throw new NetworkException("the networks of this host are not ready yet");
+    }
+
+    private async Task CarryAsync(CancellationToken ct)
+    {
+        var (failures, begun, problem, lookedAt) = (0, false, "", _time.GetTimestamp());
+        while (true)
+        {
+            try
+            {
+                if (!begun || problem.Length > 0)
+                    problem = await NetworkAbility.ProblemAsync(_programs, ct);
+                if (!begun && problem.Length == 0)
+                {
+                    await BeginAsync(ct);
+                    begun = true;
+                }
+                var look = _time.GetElapsedTime(lookedAt) >= _settings.Look;
+                if (look)
+                    lookedAt = _time.GetTimestamp();
+                await StepAsync(problem, look, ct);
+                failures = 0;
+            }
+            catch (Exception e) when (!ct.IsCancellationRequested)
+            {
+                failures++;
+                Refuse(e);
+            }
+            await _signal.WaitAsync(failures == 0 ? _settings.Look : Retry.Delay(failures, 0), ct);
+            await _hurry.WaitAsync(Gather, ct);
+        }
+    }
+
+    private async Task ProxyAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await (_work is { Proxy.IsActive: true } ? _proxy.WaitAsync(HelperLook, ct) : _proxy.WaitAsync(ct));
+            if (Volatile.Read(ref _routed) is not { } routed || _work?.Proxy is not { } proxy)
+                continue;
+            var mesh = proxy.Mesh;
+            await proxy.ApplyAsync(routed.Wishes, ct);
+            await _demand.FollowAsync(proxy.Holding, ct);
+            if (!ReferenceEquals(mesh, proxy.Mesh))
+            {
+                _hurry.Set();
+                _signal.Set();
+            }
+            var isNews = routed.Complete is var (number, count) && Acknowledge(number, count);
+            var error = proxy.Error;
+            if (!Describe(before => before.ProxyError == error ? before : before with { ProxyError = error }) && isNews)
+                Changed();
+        }
+    }
+
+    private async Task KeepAsync(CancellationToken ct)
+    {
+        var (failures, lookedAt) = (0, _time.GetTimestamp());
+        while (true)
+        {
+            await _keep.WaitAsync(failures == 0 ? HelperLook : Retry.Delay(failures, 0), ct);
+            var look = failures > 0 || _time.GetElapsedTime(lookedAt) >= _settings.Look;
+            if (look)
+                lookedAt = _time.GetTimestamp();
+            try
+            {
+                var routes = HostRoutes.Read(_settings.HostSpace);
+                Describe(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
+                await KeepOnceAsync(look, ct);
+                failures = 0;
+            }
+            catch (Exception e) when (!ct.IsCancellationRequested)
+            {
+                failures++;
+                _obstacle = e.Message;
+                Refuse(e);
+            }
+        }
+    }
+
+    private async Task KeepOnceAsync(bool look, CancellationToken ct)
+    {
+        await _keeping.WaitAsync(ct);
+        try
+        {
+            if (_removed || _work is not { } work)
+                return;
+            var isNews = !work.IsKept || _obstacle.Length > 0;
+            if (await work.KeepAsync(look, ct) is not { } view)
+                return;
+            _obstacle = "";
+            if (isNews)
+                _signal.Set(); // tasks may wait for it
+            if (isNews || look || _saved.IsUrgent(view))
+                Save(view);
+        }
+        finally
+        {
+            _keeping.Release();
+        }
+    }
+
+    /// <summary>A full disk costs the host nothing but what it would know after its next start.</summary>
+    private void Save(NetworkView view)
+    {
+        try
+        {
+            _saved.Save(view);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            NotSaved(_logger, e.Message);
+        }
+    }
+
+    /// <summary>
+    /// After a start of the host nothing is there, and managers may be away for long: what they said last is carried. A
+    /// router that is there knows better than the file.
+    /// </summary>
+    private async Task BeginAsync(CancellationToken ct)
+    {
+        if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
+            Describe(before => before with { PublicKey = key });
+        if (_saved.Load() is not { } view
+            || File.Exists((await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct)).Path))
+            return;
+        lock (_gate)
+            if (_wishes.View.Self == 0)
+                _wishes = _wishes with { View = view with { Number = 0 } };
+    }
+
+    /// <summary>Makes what is wished at this moment, and tells who waits for it.</summary>
+    private async Task StepAsync(string problem, bool look, CancellationToken ct)
+    {
+        await _working.WaitAsync(ct);
+        try
+        {
+            NetworkWishes wishes;
+            ImmutableArray<WaitingTask> waiting;
+            int count;
+            lock (_gate)
+                (wishes, waiting, count) = (_wishes, [.. _waiting], _count);
+
+            // Before the managers have spoken there is nothing to compare with: what the kernel has goes on.
+            if (_removed || wishes.View.Self == 0)
+                return;
+            var applies = problem.Length == 0
+                && (wishes.NeedARouter || _work is not null || Directory.Exists(_settings.ProxyDirectory));
+            if (applies)
+            {
+                _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
+
+                // To its end: what a daemon leaves half made stays so until the next one has heard from the managers.
+                await _work.ApplyAsync(
+                    wishes, look, () => PassToProxy(new RoutedWishes(wishes, _routed?.Complete)),
+                    CancellationToken.None);
+                if (!_work.IsKept)
+                    _keep.Set();
+            }
+
+            // A node that applies nothing acknowledges at once, so that nobody waits for it.
+            Finish(!applies && Acknowledge(wishes.View.Number, count), problem, wishes, waiting);
+            if (applies)
+                PassToProxy(new RoutedWishes(wishes, (wishes.View.Number, count)));
+        }
+        finally
+        {
+            _working.Release();
+        }
+    }
+
+    private void PassToProxy(RoutedWishes routed)
+    {
+        Volatile.Write(ref _routed, routed);
+        _proxy.Set();
+    }
+
+    /// <returns>whether <see cref="InForce"/> has changed</returns>
+    private bool Acknowledge(ulong number, int count)
+    {
+        lock (_gate)
+        {
+            var isNews = count == _count && InForce < number;
+            if (isNews)
+                Volatile.Write(ref _inForce, number);
+            return isNews;
+        }
+    }
+
+    private void Finish(bool isNews, string problem, NetworkWishes wishes, ImmutableArray<WaitingTask> waiting)
+    {
+        foreach (var one in waiting)
+            if (problem.Length > 0)
+                one.Done.TrySetException(new NetworkException(problem));
+            else if (_work is { IsKept: true } work && ProxyConfigs.IsMeshReady(wishes, work.Mesh, one.Task))
+                one.Done.TrySetResult(work.Mtu);
+        if (!Describe(problem.Length > 0 ? problem : _obstacle) && isNews)
+            Changed();
+    }
+
+    /// <summary>Whoever waits may ask again.</summary>
+    private void Refuse(Exception error)
+    {
+        Failed(_logger, error.Message, error is NetworkException ? null : error);
+        ImmutableArray<WaitingTask> waiting;
+        lock (_gate)
+            waiting = [.. _waiting];
+        foreach (var one in waiting)
+            one.Done.TrySetException(error as NetworkException ?? new NetworkException(error.Message, error));
+        Describe(error.Message);
+    }
+
+    /// <returns>whether it was another description before</returns>
+    private bool Describe(string error)
+    {
+        var taken = _work?.TakenPorts ?? [];
+        return Describe(before => before.Error == error && before.TakenPorts.SequenceEqual(taken)
+            ? before
+            : before with { Error = error, TakenPorts = taken });
+    }
+
+    private bool Describe(Func<NodeNetworking, NodeNetworking> change)
+    {
+        lock (_gate)
+        {
+            var after = change(_description);
+            if (ReferenceEquals(after, _description))
+                return false;
+            Volatile.Write(ref _description, after);
+        }
+        Changed();
+        return true;
+    }
+
+    private string WriteResolver(TaskNetworks task)
+    {
+        var text = task.IsGuest ? "" : TaskAttachments.ResolverText(task, HostDns.Load(_settings));
+        if (text.Length == 0)
+            return "";
+        var path = ResolverPath(task.Task);
+        OnDisk(() =>
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.WriteAllText(path, text);
+
+            // Every user of the container reads it.
+            File.SetUnixFileMode(
+                path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+        });
+        return path;
+    }
+
+    /// <exception cref="NetworkException">the disk is full, or lets nobody write</exception>
+    private static void OnDisk(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new NetworkException(e.Message, e);
+        }
+    }
+
+    private string ResolverPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
+
+    /// <summary>Wishes whose routes the router has.</summary>
+    /// <param name="Complete">
+    /// the last set that was applied in full and so may be acknowledged, with the count of complete sets at that time
+    /// </param>
+    private sealed record RoutedWishes(NetworkWishes Wishes, (ulong Number, int Count)? Complete);
+
+    /// <summary>A task whose networks are to be ready; gets the longest packet that they carry.</summary>
+    private sealed record WaitingTask(TaskId Task)
+    {
+        internal TaskCompletionSource<int> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+
+    [LoggerMessage(LogLevel.Warning, "Cannot set up networks: {Reason}")]
+    private static partial void Failed(ILogger logger, string reason, Exception? error);
+
+    [LoggerMessage(LogLevel.Warning,
+        "Cannot save the network state, so after a reboot this host's networks will wait for a manager: {Reason}")]
+    private static partial void NotSaved(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Warning,
+        "Received a network update for version {AppliesTo}, but this node has version {Number}")]
+    private static partial void SetMissing(ILogger logger, ulong appliesTo, ulong number);
+}

@@ -1,0 +1,149 @@
+using System.Net;
+using System.Text.Json;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks.Policies;
+
+/// <summary>
+/// Creates, changes and deletes the <see cref="ShapingDevices"/> of local tasks, and redirects existing interfaces.
+/// <see cref="Connector"/> redirects new interfaces. Used by one caller at a time.
+/// </summary>
+/// <param name="router">path of the router's network namespace</param>
+internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
+{
+    private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
+
+    /// <summary>Tries each kernel feature in a namespace that ends with the command.</summary>
+    private static readonly ImmutableArray<string> Probe =
+    [
+        "unshare", "--net", "--", "sh", "-c", """
+            need() { what=$1; shift; "$@" >/dev/null 2>&1 || { echo "$what"; exit; }; }
+            need 'the program tc (package iproute2)' command -v tc
+            need 'the kernel module ifb' ip link add probe type ifb
+            need 'the kernel module sch_tbf' tc qdisc add dev probe root tbf rate 1mbit burst 9000 limit 90000
+            need 'the kernel module sch_ingress' tc qdisc add dev lo clsact
+            need 'the kernel module cls_u32' tc filter add dev lo ingress u32 match u32 0 0 classid 1:1
+            need 'the kernel module act_mirred' \
+              tc filter add dev lo ingress u32 match u32 0 0 action mirred egress redirect dev probe
+            """,
+    ];
+
+    /// <summary>The bucket of each device, as last applied; null if the router's contents are unknown.</summary>
+    private Dictionary<string, string>? _buckets;
+
+    /// <summary>The devices of a former task wait for its last interface to be deleted.</summary>
+    private bool _hasLeftovers;
+    private bool _isSupported;
+
+    /// <summary>The router may have been created again.</summary>
+    internal void Forget() => _buckets = null;
+
+    /// <param name="local">the addresses of each task of this node, whether it is limited or not</param>
+    /// <exception cref="NetworkException">the limits may not be in force; the next call starts over</exception>
+    internal async Task ApplyAsync(
+        ImmutableArray<PolicedTask> tasks, IEnumerable<IPAddress[]> local, int mtu, CancellationToken ct)
+    {
+        var wanted = BucketsOf(tasks, mtu);
+        if (!_hasLeftovers && _buckets?.Count == wanted.Count && wanted.All(_buckets.Contains))
+            return;
+        var before = _buckets ?? [];
+        _buckets = null;
+        if (wanted.Count > 0)
+            await RequireSupportAsync(ct);
+
+        var owners = new Dictionary<IPAddress, ShapingDevices>();
+        foreach (var addresses in tasks.Select(task => task.Addresses.ToArray()).Concat(local))
+            foreach (var address in addresses)
+                owners.TryAdd(address, ShapingDevices.Of(addresses));
+        var links = await ListAsync(ct);
+        var inUse = links.Interfaces.Values.Where(address => !owners.ContainsKey(address))
+            .Select(address => ShapingDevices.Of([address])).ToHashSet();
+        var unwanted = links.Devices.Except(wanted.Keys)
+            .ToLookup(device => inUse.Contains(ShapingDevices.OfDevice(device)));
+        var (leftovers, deleted) = (unwanted[true], unwanted[false]);
+
+        await RunAsync(Ip, wanted.Keys.Except(links.Devices).Select(device => $"link add {device} type ifb\n"), ct);
+        await RunAsync(ShapingDevices.Tc, wanted.Except(before).Select(bucket => bucket.Value), ct);
+        await RunAsync(Ip, wanted.Keys.Except(before.Keys).Select(device => $"link set {device} up\n"), ct);
+
+        // A redirect to a deleted device drops all packets. So redirects are removed before the device, and again
+        // afterwards, because the helper may have connected another interface in between.
+        var changed = wanted.Keys.Except(before.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
+        await RedirectAsync();
+        if (deleted.Any())
+        {
+            await RunAsync(Ip, deleted.Select(device => $"link del {device}\n"), ct);
+            await RedirectAsync();
+        }
+        (_buckets, _hasLeftovers) = (wanted, leftovers.Any());
+
+        async Task RedirectAsync()
+        {
+            if (changed.Count == 0)
+                return;
+            foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
+                if (owners.TryGetValue(address, out var devices) && changed.Contains(devices))
+                    await RedirectOneAsync(link, devices.Redirect(link, wanted.ContainsKey), ct);
+        }
+    }
+
+    private static Dictionary<string, string> BucketsOf(ImmutableArray<PolicedTask> tasks, int mtu)
+    {
+        var buckets = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var task in tasks)
+        {
+            var (devices, policy) = (ShapingDevices.Of(task.Addresses), task.Policy);
+            if (policy.IngressBandwidth > 0)
+                buckets[devices.In] = ShapingDevices.Bucket(devices.In, policy.IngressBandwidth, mtu);
+            if (policy.EgressBandwidth > 0)
+                buckets[devices.Out] = ShapingDevices.Bucket(devices.Out, policy.EgressBandwidth, mtu);
+        }
+        return buckets;
+    }
+
+    private async Task RedirectOneAsync(string link, string commands, CancellationToken ct)
+    {
+        try
+        {
+            await programs.RunAsync(router, ShapingDevices.Tc, commands, ct);
+        }
+        catch (NetworkException)
+        {
+            // The interface disappears with its task's namespace.
+            if ((await ListAsync(ct)).Interfaces.ContainsKey(link))
+                throw;
+        }
+    }
+
+    /// <summary>Runs only once a limit is needed, because it loads kernel modules.</summary>
+    private async Task RequireSupportAsync(CancellationToken ct)
+    {
+        if (!_isSupported && (await programs.RunAsync("", Probe, "", ct)).Trim() is { Length: > 0 } missing)
+            throw new NetworkException($"this host lacks {missing}");
+        _isSupported = true;
+    }
+
+    private async Task RunAsync(ImmutableArray<string> command, IEnumerable<string> lines, CancellationToken ct)
+    {
+        if (string.Concat(lines) is { Length: > 0 } input)
+            await programs.RunAsync(router, command, input, ct);
+    }
+
+    /// <returns>the shaping devices, and the address of each interface to a task</returns>
+    private async Task<(List<string> Devices, Dictionary<string, IPAddress> Interfaces)> ListAsync(CancellationToken ct)
+    {
+        using var links = JsonDocument.Parse(await programs.RunAsync(router, ["ip", "-j", "link", "show"], "", ct));
+        var (devices, interfaces) = (new List<string>(), new Dictionary<string, IPAddress>(StringComparer.Ordinal));
+        foreach (var link in links.RootElement.EnumerateArray())
+        {
+            var name = link.TryGetProperty("ifname", out var text) ? text.GetString()! : "";
+            if (name is ['b', 'i' or 'o', ..])
+                devices.Add(name);
+            else if (link.TryGetProperty("ifalias", out var alias)
+                && Attachment.Parse(alias.GetString()!) is { } joined)
+                interfaces[name] = joined.Address;
+        }
+        return (devices, interfaces);
+    }
+}

@@ -1,0 +1,142 @@
+using System.Net;
+using System.Text;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks.Policies;
+
+/// <summary>The contents of the router's nftables table that enforces the allow-lists of local tasks. Pure.</summary>
+/// <remarks>
+/// Rules never change while they exist; only set elements do. A packet that is in a chain while its rules are replaced
+/// could miss an allowed caller, and the refusal would reset a valid connection.
+/// </remarks>
+/// <param name="Services">ids of the services that have a chain</param>
+internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleElement> Elements)
+{
+    private const string Table = "inet sn_policy";
+    private const string RemoveTable = $"add table {Table}\ndelete table {Table}\n";
+    private const int ElementsPerLine = 1000;
+
+    /// <summary>
+    /// Clients of published ports have a mark (see <see cref="RouterRules"/>). Proxies on other nodes have link-local
+    /// addresses, and check the list themselves. Packets from an unknown address are dropped instead of refused: the
+    /// caller may be a new task that this node learns of before the retransmission.
+    /// </summary>
+    private const string Base = $$"""
+        table {{Table}} {
+          map guarded4 { type ipv4_addr : verdict; }
+          map guarded6 { type ipv6_addr : verdict; }
+          set known4 { type ipv4_addr; }
+          set known6 { type ipv6_addr; }
+          chain calls { type filter hook forward priority filter - 1;
+            ct mark 0x1-0x10000 accept
+            ct state related accept
+            ct mark 0 ct original ip saddr 169.254.0.0/18 accept
+            ct direction original oifname "t*" ip daddr vmap @guarded4
+            ct direction original oifname "t*" ip6 daddr vmap @guarded6
+            ct direction reply iifname "t*" ip saddr vmap @guarded4
+            ct direction reply iifname "t*" ip6 saddr vmap @guarded6
+          }
+          chain deny {
+            ct original ip saddr @known4 goto refuse
+            ct original ip6 saddr @known6 goto refuse
+            drop
+          }
+          chain refuse {
+            meta l4proto tcp reject with tcp reset
+            reject
+          }
+        }
+
+        """;
+
+    private static readonly ImmutableArray<string> SetKinds = ["any4", "any6", "port4", "port6", "open"];
+
+    internal static CallerFilter Of(NetworkView view, ImmutableArray<PolicedTask> tasks)
+    {
+        var filter = new CallerFilter(new(StringComparer.Ordinal), new(RuleElement.Order));
+        var guarded = tasks.Where(task => task.Policy.RestrictsCallers).ToLookup(task => task.Service);
+        if (guarded.Count == 0)
+            return filter;
+        var addresses = view.Tasks.Values
+            .SelectMany(PolicedTask.AddressesOf, (task, address) => (task.Service, Address: address))
+            .ToLookup(pair => pair.Service, pair => pair.Address);
+        foreach (var address in addresses.SelectMany(all => all))
+            filter.Add("known", "", address, $"{address}");
+        foreach (var callees in guarded)
+        {
+            var id = callees.Key.Value;
+            filter.Services.Add(id);
+            foreach (var address in callees.SelectMany(task => task.Addresses))
+                filter.Add("guarded", "", address, $"{address}", $"goto to_{id}");
+            foreach (var port in callees.First().Policy.OpenPorts)
+                filter.Elements.Add(new RuleElement($"{Table} open_{id}", $"{port}", ""));
+            foreach (var caller in callees.First().Policy.AllowFrom)
+                foreach (var address in addresses[caller.Service])
+                    if (caller.Port == 0)
+                        filter.Add("any", $"_{id}", address, $"{address}");
+                    else
+                        filter.Add("port", $"_{id}", address, $"{address} . {caller.Port}");
+        }
+        return filter;
+    }
+
+    /// <returns>one transaction for <c>nft -f</c>; empty if nothing changes</returns>
+    /// <param name="before">null if the router's contents are unknown</param>
+    internal string ChangesSince(CallerFilter? before)
+    {
+        if (Services.Count == 0)
+            return before is { Services.Count: 0 } ? "" : RemoveTable;
+        var text = new StringBuilder(before is { Services.Count: > 0 } ? "" : RemoveTable + Base);
+        var (services, elements) = (before?.Services ?? [], before?.Elements ?? new(RuleElement.Order));
+        foreach (var id in Services.Except(services))
+            text.Append(ChainOf(id));
+
+        // The sets of a former chain are deleted with their elements, which packets in that chain still need.
+        var former = services.Except(Services).ToArray();
+        var formerSets = former.SelectMany(SetsOf).ToHashSet();
+        Append(text, "delete", elements.Except(Elements).Where(element => !formerSets.Contains(element.Set)));
+        Append(text, "add", Elements.Except(elements));
+        foreach (var id in former)
+            text.Append($"flush chain {Table} to_{id}\ndelete chain {Table} to_{id}\n")
+                .AppendJoin("", SetsOf(id).Select(set => $"delete set {set}\n"));
+        return text.ToString();
+    }
+
+    private void Add(string kind, string suffix, IPAddress address, string key, string value = "") =>
+        Elements.Add(new RuleElement($"{Table} {kind}{VethPair.Family(address)}{suffix}", key, value));
+
+    private static IEnumerable<string> SetsOf(string id) => SetKinds.Select(kind => $"{Table} {kind}_{id}");
+
+    /// <summary>Replies are checked too, so that a stream to a caller ends when it is no longer allowed.</summary>
+    private static string ChainOf(string id) => $$"""
+        table {{Table}} {
+          set any4_{{id}} { type ipv4_addr; }
+          set any6_{{id}} { type ipv6_addr; }
+          set port4_{{id}} { type ipv4_addr . inet_service; }
+          set port6_{{id}} { type ipv6_addr . inet_service; }
+          set open_{{id}} { type inet_service; }
+          chain to_{{id}} {
+            ct original ip saddr @any4_{{id}} accept
+            ct original ip6 saddr @any6_{{id}} accept
+            meta l4proto != { tcp, udp, sctp } goto deny
+            ct direction original th dport @open_{{id}} accept
+            ct direction reply th sport @open_{{id}} accept
+            ct direction original ip saddr . th dport @port4_{{id}} accept
+            ct direction original ip6 saddr . th dport @port6_{{id}} accept
+            ct direction reply ip daddr . th sport @port4_{{id}} accept
+            ct direction reply ip6 daddr . th sport @port6_{{id}} accept
+            goto deny
+          }
+        }
+
+        """;
+
+    private static void Append(StringBuilder text, string verb, IEnumerable<RuleElement> elements)
+    {
+        foreach (var set in elements.GroupBy(element => element.Set))
+            foreach (var line in set.Chunk(ElementsPerLine))
+                text.Append($"{verb} element {set.Key} {{ ")
+                    .AppendJoin(", ", line.Select(element => verb == "add" ? $"{element}" : element.Key))
+                    .Append(" }\n");
+    }
+}

@@ -1,0 +1,59 @@
+using System.Net;
+
+namespace Orchestrator.NodeAgent.Networks.Policies;
+
+/// <summary>A task of this node whose service has a network policy.</summary>
+/// <param name="Addresses">on all its networks, in both families</param>
+internal sealed record PolicedTask(
+    TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
+{
+    /// <summary>Stands for the service of a task that the view does not list.</summary>
+    private static readonly ServiceId Unlisted = new("unlisted");
+
+    private static readonly NetworkPolicy Closed = new() { RestrictsCallers = true };
+
+    /// <summary>Pure.</summary>
+    /// <param name="previous">the last result: the tasks of a removed service keep their policy</param>
+    internal static ImmutableArray<PolicedTask> AllOf(NetworkWishes desired, ImmutableArray<PolicedTask> previous)
+    {
+        var view = desired.View;
+        if (previous.IsEmpty && view.Services.Values.All(service => service.Policy is null))
+            return [];
+        var before = previous.ToDictionary(task => task.Id);
+        var tasks = new List<PolicedTask>();
+        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && !task.IsGuest))
+            if ((view.Services.TryGetValue(task.Service.Value, out var service)
+                ? service.Policy
+                : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)
+                tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
+
+        var unlisted = desired.Joining.Values.Where(task => !task.IsGuest && !view.Tasks.ContainsKey(task.Task.Value))
+            .Select(task => before.GetValueOrDefault(task.Task) ?? CloseIfInDoubt(task, view))
+            .OfType<PolicedTask>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();
+        if (unlisted.Length == 0)
+            return [.. tasks];
+
+        // The managers may have given an unlisted task's address to another task.
+        var taken = view.Tasks.Values.SelectMany(AddressesOf).ToHashSet();
+        return [.. tasks, .. unlisted.Where(task => task.Addresses.All(taken.Add))];
+    }
+
+    internal static IEnumerable<IPAddress> AddressesOf(RoutedTask task) =>
+        task.Addresses.SelectMany(address => Parse(address.Address, address.Address6));
+
+    /// <summary>
+    /// After a reboot without managers, the saved view may be older than a task. Its service is then unknown, so the
+    /// task is closed if any service on its networks has an allow-list.
+    /// </summary>
+    private static PolicedTask? CloseIfInDoubt(TaskNetworks task, NetworkView view) =>
+        view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
+            .SelectMany(service => service.Endpoints)
+            .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network))
+            ? new PolicedTask(
+                task.Task, Unlisted, [.. task.Networks.SelectMany(joined => Parse(joined.Address, joined.Address6))],
+                Closed)
+            : null;
+
+    private static IEnumerable<IPAddress> Parse(params string[] texts) =>
+        texts.Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
+}

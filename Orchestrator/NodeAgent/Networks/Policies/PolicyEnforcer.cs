@@ -1,0 +1,75 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Policies;
+
+/// <summary>Applies the network policies of this node's tasks to the router. Used by one caller at a time.</summary>
+/// <param name="router">path of the router's network namespace</param>
+internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string router, ILogger logger)
+{
+    private readonly BandwidthShaper _shaper = new(programs, router);
+
+    /// <summary>Null if the router's contents are unknown.</summary>
+    private CallerFilter? _filter;
+    private volatile PolicedTask[] _tasks = [];
+    private volatile string _bandwidthError = "";
+
+    /// <summary>Why bandwidth limits are not in force on this node; empty if they are.</summary>
+    internal string BandwidthError => _bandwidthError;
+
+    /// <summary>Whether a view must be saved at once, so that no older policy returns after a reboot.</summary>
+    internal static bool HavePoliciesChanged(NetworkView? before, NetworkView after) =>
+        after.Services.Any(service =>
+            (before?.Services.GetValueOrDefault(service.Key)?.Policy, service.Value.Policy) is var (old, next)
+            && !ReferenceEquals(old, next) && (old is null || next is null || !Canonical.Same(old, next)));
+
+    /// <summary>Call it before routes change, so that every caller that has a route is already listed.</summary>
+    /// <param name="isUnknown">the router's contents are unknown</param>
+    /// <exception cref="NetworkException">the allow-lists cannot be applied, so no task may start</exception>
+    internal async Task FilterAsync(NetworkWishes desired, bool isUnknown, CancellationToken ct)
+    {
+        if (isUnknown)
+        {
+            _filter = null;
+            _shaper.Forget();
+        }
+        var tasks = PolicedTask.AllOf(desired, [.. _tasks]);
+        _tasks = [.. tasks];
+        var filter = CallerFilter.Of(desired.View, tasks);
+        var changes = filter.ChangesSince(_filter);
+        _filter = null;
+        if (changes.Length > 0)
+            await programs.RunAsync(router, ["nft", "-f", "-"], changes, ct);
+        _filter = filter;
+    }
+
+    /// <exception cref="NetworkException">the task has a bandwidth limit that is not in force</exception>
+    internal void RequireLimits(TaskId id)
+    {
+        if (_bandwidthError is { Length: > 0 } error && Array.Find(_tasks, task => task.Id == id)?.Policy
+            is { IngressBandwidth: > 0 } or { EgressBandwidth: > 0 })
+            throw new NetworkException($"cannot limit the task's bandwidth: {error}");
+    }
+
+    /// <summary>Call it after <see cref="FilterAsync"/>. A failure holds back only the tasks with a limit.</summary>
+    internal async Task ShapeAsync(NetworkView view, int mtu, CancellationToken ct)
+    {
+        try
+        {
+            var local = view.Tasks.Values.Where(task => task.Node == view.Self)
+                .Select(task => PolicedTask.AddressesOf(task).ToArray());
+            await _shaper.ApplyAsync([.. _tasks], local, mtu, ct);
+            _bandwidthError = "";
+        }
+        catch (NetworkException e)
+        {
+            if (e.Message != _bandwidthError)
+                LogNotLimited(logger, e.Message);
+            _bandwidthError = e.Message;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "Cannot apply bandwidth limits: {Reason}")]
+    private static partial void LogNotLimited(ILogger logger, string reason);
+}

@@ -1,0 +1,81 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>What the router's sets say of its interfaces to tasks, as <c>nft -j list</c> tells it.</summary>
+internal sealed class AttachedSets
+{
+    internal const string From = "from";
+
+    private readonly Dictionary<string, string> _chains = new(StringComparer.Ordinal);
+    private readonly HashSet<OwnAddress> _own = [];
+
+    private AttachedSets()
+    {
+    }
+
+    /// <summary>A map of interfaces to the chains of their networks, and the sets of their addresses.</summary>
+    internal static ImmutableArray<string> Names { get; } = [From, "own4", "own6"];
+
+    /// <param name="listings">one for each of <see cref="Names"/></param>
+    internal static AttachedSets Read(IEnumerable<string> listings)
+    {
+        var sets = new AttachedSets();
+        foreach (var listing in listings)
+        {
+            using var document = JsonDocument.Parse(listing);
+            foreach (var item in document.RootElement.GetProperty("nftables").EnumerateArray())
+                foreach (var part in item.EnumerateObject())
+                    if (part.Value.TryGetProperty("elem", out var elements))
+                        foreach (var element in elements.EnumerateArray())
+                            sets.Add(element);
+        }
+        return sets;
+    }
+
+    /// <summary>
+    /// The transaction that takes out what belongs to no interface, and puts in what is missing; each of its lines may
+    /// be said again.
+    /// </summary>
+    /// <param name="links">aliases of the interfaces that are there, by name</param>
+    internal string Changes(IReadOnlyDictionary<string, string> links)
+    {
+        var text = new StringBuilder();
+        foreach (var (name, chain) in _chains.Where(entry => !links.ContainsKey(entry.Key)))
+            Remove(From, $"\"{name}\"", $" : jump {chain}");
+        var gone = _own.Where(own => !links.ContainsKey(own.Interface)).ToArray();
+        foreach (var own in gone)
+            Remove($"own{VethPair.Family(own.Address)}", $"\"{own.Interface}\" . {own.Address}");
+        var kept = _own.Except(gone).Select(own => own.Address).ToHashSet();
+        foreach (var address in gone.Select(own => own.Address).Distinct().Where(address => !kept.Contains(address)))
+            Remove($"hairpin{VethPair.Family(address)}", $"{address} . {address}");
+
+        foreach (var (name, alias) in links)
+            if (Attachment.Parse(alias) is { } attachment && !IsWhole(name, attachment))
+                text.Append(new VethPair(name, "", 0, attachment).Elements());
+        return text.ToString();
+
+        // Deleting what is not there would fail and undo all the rest; what was just added is there.
+        void Remove(string set, string key, string value = "") =>
+            text.AppendLine($"add element inet sn {set} {{ {key}{value} }}")
+                .AppendLine($"delete element inet sn {set} {{ {key} }}");
+    }
+
+    private bool IsWhole(string name, Attachment attachment) =>
+        _chains.ContainsKey(name) && _own.Contains(new OwnAddress(name, attachment.Address))
+        && (attachment.Address6 is null || _own.Contains(new OwnAddress(name, attachment.Address6)));
+
+    /// <summary><c>["t1", {"jump": {"target": "net_1"}}]</c> or <c>{"concat": ["t1", "10.0.1.5"]}</c></summary>
+    private void Add(JsonElement element)
+    {
+        if (element.ValueKind == JsonValueKind.Array)
+            _chains[element[0].GetString()!] =
+                element[1].GetProperty("jump").GetProperty("target").GetString()!;
+        else if (element.GetProperty("concat") is var pair)
+            _own.Add(new OwnAddress(pair[0].GetString()!, IPAddress.Parse(pair[1].GetString()!)));
+    }
+
+    private readonly record struct OwnAddress(string Interface, IPAddress Address);
+}

@@ -1,0 +1,31 @@
+using System.Net.Sockets;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>Pings the routers of other nodes through the overlay. Their kernels respond without the daemon.</summary>
+internal sealed class DataPathProbe(TimeProvider time)
+{
+    private const int Tries = 3;
+
+    private RouterNamespace? _router;
+
+    /// <param name="nodes">node numbers</param>
+    /// <returns>those that responded; null when this host has no router to send from</returns>
+    public async Task<IReadOnlySet<int>?> RunAsync(ImmutableArray<int> nodes, CancellationToken ct)
+    {
+        try
+        {
+            _router ??= await RouterNamespace.FindAsync(new NetworkPrograms(time), host: "", ct);
+            if (!File.Exists(_router.Path))
+                return null;
+            var replies = await RouterPing.AskAsync(
+                _router.Path, nodes.Select(node => new Echo(node, RouterPing.Shortest)), Tries, time, ct);
+            return replies.Select(reply => reply.Node).ToHashSet();
+        }
+        catch (Exception e) when (e is NetworkException or SocketException)
+        {
+            return null;
+        }
+    }
+}

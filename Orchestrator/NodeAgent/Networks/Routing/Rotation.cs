@@ -1,0 +1,78 @@
+using System.Text;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>Which task gets a connection, as the part of a rule behind <c>dnat ip to</c>.</summary>
+internal static class Rotation
+{
+    /// <summary>
+    /// Clients fall into this many groups; a group stays at its task. Few enough to be said in a rule, many enough that
+    /// tasks get nearly equal shares.
+    /// </summary>
+    private const int Groups = 512;
+    private const int GroupsOfMany = 8192;
+    private const int Many = 64;
+
+    /// <summary>The same on every node, so that a client gets the same task through each of them.</summary>
+    private const string Seed = "0x736e";
+
+    /// <summary>One after the other.</summary>
+    /// <param name="targets">addresses, each with its port when there is one; at least one</param>
+    /// <param name="node">
+    /// each node and service begins elsewhere: else few connections through many nodes all get the first task
+    /// </param>
+    internal static string InTurn(IReadOnlyList<string> targets, string node)
+    {
+        if (targets.Count == 1)
+            return targets[0];
+        var start = (int)(StableHash.Of(node) % (ulong)targets.Count);
+        return $"numgen inc mod {targets.Count} map "
+            + Map(targets.Count, at => targets[(start + at) % targets.Count]);
+    }
+
+    /// <summary>
+    /// By the client's address. A task that comes or goes moves only the clients that it gets or had.
+    /// </summary>
+    /// <param name="family"><c>ip</c> or <c>ip6</c></param>
+    /// <param name="suffix">follows each target without affecting the choice</param>
+    internal static string BySource(IReadOnlyList<string> targets, string family, string suffix = "")
+    {
+        if (targets.Count == 1)
+            return targets[0] + suffix;
+        var groups = targets.Count < Many ? Groups : GroupsOfMany;
+        var hashes = targets.Select(target => StableHash.Of(target)).ToArray();
+        return $"jhash {family} saddr mod {groups} seed {Seed} map " + Map(groups, Highest);
+
+        string Highest(int group)
+        {
+            var best = 0;
+            for (var at = 1; at < hashes.Length; at++)
+                if (Mix(hashes[at], group) > Mix(hashes[best], group))
+                    best = at;
+            return targets[best] + suffix;
+        }
+    }
+
+    /// <summary>A single address with its port can be written with a dot only as the value of a map.</summary>
+    internal static string OnlyEndpoint(string target) => $"numgen inc mod 1 map {{ 0 : {target} }}";
+
+    /// <summary>A condition, with a trailing space, that holds for a part of the connections or clients.</summary>
+    internal static string Share(int part, int whole, bool bySource, string family) => bySource
+        ? $"jhash {family} saddr mod {whole} seed {Seed} < {part} "
+        : $"numgen inc mod {whole} < {part} ";
+
+    private static ulong Mix(ulong hash, int group)
+    {
+        var mixed = (hash ^ (ulong)group) * 0xff51afd7ed558ccd;
+        mixed = (mixed ^ (mixed >> 33)) * 0xc4ceb9fe1a85ec53;
+        return mixed ^ (mixed >> 33);
+    }
+
+    private static string Map(int count, Func<int, string> target)
+    {
+        var text = new StringBuilder("{ ");
+        for (var at = 0; at < count; at++)
+            text.Append(at == 0 ? "" : ", ").Append(at).Append(" : ").Append(target(at));
+        return text.Append(" }").ToString();
+    }
+}

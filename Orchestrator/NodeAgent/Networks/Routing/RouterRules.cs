@@ -1,0 +1,173 @@
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Dns;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>
+/// The rules of the router that no change of the cluster touches, for <c>nft -f</c>. They may be said again at any
+/// time: what is in sets and maps stays.
+/// </summary>
+/// <remarks>
+/// <para>Marks of a connection: 1 to 0xffff the node that a client came through, 0x10000 a client that came in here,
+/// 0x40000 what a task has outside, 0 all else. Marks of a packet: 0x10000 from a client here, 0x20000 to go up to the
+/// host, 1 to 0xffff to go back to that node. So an answer finds its way whatever address the client has.</para>
+/// <para>A task may call a published port at a node's cluster address, although the called task's node has no route to
+/// it. The packet mark 0x80000 gives such a call the source <see cref="OverlayAddresses.CallerMac"/>. The receiving
+/// router marks the connection with 0x80000 plus the node's number, and sends replies to that node. The packet mark is
+/// cleared before encapsulation, because the host's routing rules, such as Tailscale's, may match it.</para>
+/// <para>What would go up to the host without the mark 0x20000 is for an address that nobody has: of a former task,
+/// or a virtual one without tasks. It is refused at once, and established connections end. The chain <c>stray</c>
+/// does the same for the proxy's connections. The proxy's listeners accept only what a rule has translated.</para>
+/// <para>A node whose daemon has been away for long sends clients from outside to tasks that are gone: the node that
+/// had them gives such a client another task of its own.</para>
+/// <para>A client may use one port of its own for connections to several nodes, which a task would see as one: it keeps
+/// its address there. So each node that clients come through has a zone, that is a table of connections, of its own,
+/// and what would be the same in the task's direction gets another port of the client.</para>
+/// <para>A packet that comes late or out of its window belongs to no connection for the kernel (<c>invalid</c>), so its
+/// addresses stay untranslated, and its receiver would answer a stranger's packet with a reset, which ends the very
+/// connection. It is dropped: what was in it is sent again.</para>
+/// </remarks>
+internal static class RouterRules
+{
+    /// <summary>The mark of a connection from a task to an address outside the task's networks.</summary>
+    internal const uint OutboundMark = 0x40000;
+
+    /// <summary>Plus a node's number: the mark of a connection from a task of that node to a published port.</summary>
+    internal const int CallerMark = 0x80000;
+
+    /// <summary>Sets and maps of which <see cref="RouterState"/> says all that is in them.</summary>
+    internal static readonly ImmutableArray<RuleSet> Sets =
+    [
+        new("set", "inet sn nodes4", "type ipv4_addr;"),
+        new("set", "inet sn nodes6", "type ipv6_addr;"),
+        new("map", "inet sn vip4", "type ipv4_addr : verdict;"),
+        new("map", "inet sn vip6", "type ipv6_addr : verdict;"),
+        new("map", "inet sn pub", "type inet_proto . inet_service : verdict;"),
+        new("map", "inet sn former4", "type ipv4_addr : verdict;"),
+        new("map", "inet sn former6", "type ipv6_addr : verdict;"),
+        new("map", "inet sn here4", "type ipv4_addr . inet_proto . inet_service : verdict;"),
+        new("map", "inet sn here6", "type ipv6_addr . inet_proto . inet_service : verdict;"),
+        new("map", "inet sn node_of", "type ether_addr : mark;"),
+        new("map", "netdev sn mac_of", "type mark : ether_addr;"),
+    ];
+
+    /// <summary>
+    /// What <see cref="Connector"/> fills, by the interfaces that are there; and <see cref="DnsServers"/>, which an
+    /// engine asks from inside the containers that are no tasks: our names stand in for them.
+    /// </summary>
+    private const string Attached = """
+        add set inet sn own4 { type ifname . ipv4_addr; }
+        add set inet sn own6 { type ifname . ipv6_addr; }
+        add set inet sn hairpin4 { type ipv4_addr . ipv4_addr; }
+        add set inet sn hairpin6 { type ipv6_addr . ipv6_addr; }
+        add map inet sn from { type ifname : verdict; }
+        add set inet sn names4 { type ipv4_addr; }
+
+        """;
+
+    /// <summary>
+    /// While there are no ways to other nodes, who is sent there waits, and is not refused as above: until the rules
+    /// are said again.
+    /// </summary>
+    internal const string Patience = "insert rule inet sn gone oifname \"up0\" meta mark != 0x20000 drop\n";
+
+    private const string Chains = $$"""
+        table inet sn {
+          chain apart { type filter hook prerouting priority raw;
+            iifname "vx0" ether saddr & ff:ff:ff:ff:00:00 == 02:73:6e:80:00:00 ct original zone set @ll,80,16
+          }
+          chain guard { type filter hook prerouting priority mangle;
+            ct state established,related ct mark 0 accept
+            ct state invalid drop
+            iifname "up0" ct state new ct mark set 0x10000
+            iifname "vx0" ct state new ct mark set ether saddr map @node_of
+            ct mark 0x10000 ct direction original meta mark set 0x10000
+            ct mark 0x10000 ct direction reply meta mark set 0x20000
+            ct mark 0x40000 ct direction original meta mark set 0x20000
+            ct mark 0x1-0xffff ct direction reply meta mark set ct mark
+            ct mark 0x80001-0x8ffff ct direction reply meta mark set ct mark & 0xffff
+            ct state established,related accept
+            iifname "t*" jump task
+          }
+          chain task {
+            meta nfproto ipv4 iifname . ip saddr != @own4 drop
+            meta nfproto ipv6 ip6 saddr != fe80::/10 iifname . ip6 saddr != @own6 drop
+            fib daddr type local accept
+            ct direction reply accept
+            ip daddr @names4 meta l4proto { tcp, udp } th dport 53 accept
+            iifname vmap @from
+            drop
+          }
+          chain answer { type route hook output priority mangle;
+            ct mark 0x10000 ct direction reply meta mark set 0x20000
+            ct mark 0x1-0xffff ct direction reply meta mark set ct mark
+            ct mark 0x80001-0x8ffff ct direction reply meta mark set ct mark & 0xffff
+          }
+          chain balance { type nat hook prerouting priority dstnat;
+            iifname "t*" fib daddr type local meta l4proto { tcp, udp } th dport { 53, 5311 } \
+              dnat ip to 169.254.77.53:53
+            iifname "t*" ip daddr @names4 meta l4proto { tcp, udp } th dport 53 dnat ip to 169.254.77.53
+            iifname "t*" ip daddr @nodes4 meta l4proto . th dport vmap @pub
+            iifname "t*" ip6 daddr @nodes6 meta l4proto . th dport vmap @pub
+            iifname "t*" meta mark 0x20000 accept
+            iifname "t*" ip daddr vmap @vip4
+            iifname "t*" ip6 daddr vmap @vip6
+            iifname "vx0" ct mark 0x1-0xffff ip daddr vmap @former4
+            iifname "vx0" ct mark 0x1-0xffff ip6 daddr vmap @former6
+            iifname "up0" ip daddr . meta l4proto . th dport vmap @here4
+            iifname "up0" ip6 daddr . meta l4proto . th dport vmap @here6
+            iifname "up0" ip daddr 169.254.77.2 meta l4proto . th dport vmap @pub
+            iifname "up0" ip6 daddr fd77::2 meta l4proto . th dport vmap @pub
+          }
+          chain home { type filter hook prerouting priority -50;
+            iifname "t*" ct direction original ct status dnat meta mark 0x20000 meta mark set 0x80000
+          }
+          chain gone { type filter hook forward priority filter;
+            oifname "up0" meta mark != 0x20000 jump refuse
+          }
+          chain stray { type filter hook output priority filter;
+            oifname "up0" ip saddr 169.254.0.0/18 ct direction original meta l4proto tcp reject with tcp reset
+          }
+          chain refuse {
+            meta l4proto tcp reject with tcp reset
+            reject
+          }
+          chain local { type filter hook input priority filter; policy drop;
+            ct state established,related accept
+            iifname "t*" ip daddr 169.254.77.53 meta l4proto { tcp, udp } th dport 53 accept
+            ct status dnat tcp dport { {{ProxyRules.Listeners}} } accept
+            meta l4proto { icmp, ipv6-icmp } accept
+            jump refuse
+          }
+          chain leave { type nat hook postrouting priority srcnat;
+            ip saddr . ip daddr @hairpin4 masquerade
+            ip6 saddr . ip6 daddr @hairpin6 masquerade
+            iifname "t*" oifname "up0" masquerade
+          }
+        }
+
+        """;
+
+    /// <param name="self">number of this node; 0 when there is no VXLAN device yet</param>
+    internal static string Text(int self)
+    {
+        var text = "add table inet sn\nflush table inet sn\nadd table netdev sn\nflush table netdev sn\n"
+            + string.Concat(Sets.Select(set => $"add {set.Kind} {set.Name} {{ {set.Type} }}\n"))
+            + Attached + Chains;
+        return text + $$"""
+            table netdev sn {
+              chain out { type filter hook egress device "vx0" priority 0;
+                meta mark 0x10000 ether saddr set {{OverlayAddresses.ClientMac(self)}}
+                meta mark 0x80000 ether saddr set {{OverlayAddresses.CallerMac(self)}} meta mark set 0
+                ether daddr {{OverlayAddresses.AnyMac}} ether daddr set meta mark map @mac_of
+              }
+            }
+
+            """;
+    }
+}
+
+/// <summary>A set or map of nftables.</summary>
+/// <param name="Kind"><c>set</c> or <c>map</c></param>
+/// <param name="Name">with family and table</param>
+internal sealed record RuleSet(string Kind, string Name, string Type);

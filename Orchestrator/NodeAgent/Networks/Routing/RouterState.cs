@@ -1,0 +1,294 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Firewall;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>What the router's kernel holds for the cluster as it is: equal texts need no change.</summary>
+/// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one a line</param>
+/// <param name="Elements">of <see cref="RouterRules.Sets"/></param>
+/// <param name="Links">for <c>ip -batch</c>: routes, neighbours, gateways</param>
+/// <param name="Forwarding">for <c>bridge -batch</c>: where frames for other routers go</param>
+internal sealed record RouterState(
+    SortedDictionary<string, string> Chains,
+    SortedSet<RuleElement> Elements,
+    SortedDictionary<string, LinkEntry> Links,
+    SortedDictionary<string, LinkEntry> Forwarding)
+{
+    private static RouterState New() => new(
+        new(StringComparer.Ordinal), new(RuleElement.Order), new(StringComparer.Ordinal), new(StringComparer.Ordinal));
+
+    /// <param name="networks">those that tasks of this node are on</param>
+    /// <param name="published">ports of the host's own that lead to tasks of this node</param>
+    /// <param name="hasIpv6">the kernel takes ways over IPv6</param>
+    /// <param name="mesh">null if no connection goes through the mesh</param>
+    internal static RouterState Of(
+        NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
+        MeshDiversion? mesh = null)
+    {
+        var state = New();
+        foreach (var node in view.Nodes.Values)
+            state.AddNode(node, view);
+        var carried = networks.Where(network => network.ForeignDriver.Length == 0)
+            .ToDictionary(network => network.Id);
+        foreach (var network in carried.Values)
+            state.AddNetwork(network);
+        foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
+            state.AddRoutes(task);
+
+        var serving = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
+        foreach (var service in view.Services.Values)
+        {
+            foreach (var endpoint in service.Endpoints.Where(endpoint => carried.ContainsKey(endpoint.Network)))
+                state.AddVirtual(service, endpoint, serving[service.Id], view.Self, mesh ?? MeshDiversion.None);
+            foreach (var port in service.Ports.Where(port => port.Published > 0))
+                state.AddPublished(service, port, serving[service.Id], view.Self);
+        }
+        if (!view.Names.IsEmpty)
+            state.AddNames(view, carried, mesh ?? MeshDiversion.None);
+        foreach (var port in ProxyRules.GatewayPorts(view))
+            state.AddGateway(port);
+        foreach (var former in FormerEntries(view).ToLookup(entry => entry.Value, entry => entry.Key))
+            if (view.Services.GetValueOrDefault(former.Key.Value)?.Ports.Any(port => port.Published > 0) == true)
+                state.AddFormer(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
+        foreach (var port in published)
+            state.AddLocal(port);
+        foreach (var way in state.Links.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
+            state.Links.Remove(way);
+        return state;
+    }
+
+    /// <summary>
+    /// Keeps the routes to tasks that are gone from a node that still has others. That node redirects clients of a
+    /// stopping task, and their connections go on using its address.
+    /// </summary>
+    /// <returns>the addresses of the kept routes</returns>
+    internal HashSet<IPAddress> KeepFormerRoutes(SortedDictionary<string, LinkEntry> before)
+    {
+        var hops = Links.Values.Select(link => link.Hop).Where(hop => hop.Length > 0).ToHashSet();
+        var kept = new HashSet<IPAddress>();
+        foreach (var (key, link) in before)
+            if (hops.Contains(link.Hop) && Links.TryAdd(key, link))
+                kept.Add(IPAddress.Parse(key.AsSpan("route ".Length)));
+        return kept;
+    }
+
+    /// <returns>the commands for <c>ip -batch</c></returns>
+    internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
+        addresses.Select(address => Links.Remove($"route {address}", out var link) ? link.Undo + "\n" : ""));
+
+    private void AddNode(RoutedNode node, NetworkView view)
+    {
+        if (Ip(node.Address) is not { } address)
+            return;
+        Elements.Add(new RuleElement($"inet sn nodes{Family(address)}", $"{address}"));
+        if (node.Number == view.Self)
+            return;
+        var (number, mac) = (node.Number, OverlayAddresses.Mac(node.Number));
+        Elements.Add(new RuleElement("inet sn node_of", OverlayAddresses.ClientMac(number), $"{number}"));
+        Elements.Add(new RuleElement(
+            "inet sn node_of", OverlayAddresses.CallerMac(number), $"{RouterRules.CallerMark + number}"));
+        Elements.Add(new RuleElement("netdev sn mac_of", $"{number}", mac));
+        foreach (var hop in new[] { OverlayAddresses.Hop4(number), OverlayAddresses.Hop6(number) })
+            Links[$"neigh {hop}"] = new LinkEntry(
+                $"neigh replace {hop} lladdr {mac} dev vx0 nud permanent", $"neigh del {hop} dev vx0");
+        var end = DataPlan.EndpointOf(node, address, view);
+        Forwarding[mac] = new LinkEntry(
+            $"fdb replace {mac} dev vx0 dst {end.Address} port {end.Port} self permanent",
+            $"fdb del {mac} dev vx0 dst {end.Address} port {end.Port} self");
+    }
+
+    private void AddNetwork(RoutedNetwork network)
+    {
+        var rules = new List<string>();
+        foreach (var text in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6))
+            if (!network.Ingress && IPNetwork.TryParse(text, out var subnet))
+                rules.Add($"{Protocol(subnet.BaseAddress)} daddr {subnet} accept");
+
+        // What is not of the task's own networks goes outside, even if another network has that address: so networks
+        // are apart and yet hide nothing.
+        rules.Add(network.Internal
+            ? "reject with icmpx admin-prohibited"
+            : $"ct mark set 0x{RouterRules.OutboundMark:x} meta mark set 0x20000 accept");
+        Chains[$"net_{network.Number}"] = string.Join('\n', rules);
+        if (Ip(network.Gateway) is { } gateway)
+            Links[$"addr {gateway}"] = new LinkEntry(
+                $"addr replace {gateway}/32 dev lo", $"addr del {gateway}/32 dev lo");
+    }
+
+    private void AddRoutes(RoutedTask task)
+    {
+        foreach (var text in task.Addresses.SelectMany(address => new[] { address.Address, address.Address6 }))
+            if (Ip(text) is { } address)
+            {
+                var hop = Family(address) == 4 ? OverlayAddresses.Hop4(task.Node) : OverlayAddresses.Hop6(task.Node);
+                var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
+
+                // The way is named: the address may have an interface here by the time that this one goes.
+                Links[$"route {address}"] = new LinkEntry($"route replace {route} onlink", $"route del {route}", hop);
+            }
+    }
+
+    private void AddVirtual(
+        RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self, MeshDiversion mesh)
+    {
+        var targets = Targets(serving, endpoint.Network);
+        foreach (var text in new[] { endpoint.Address, endpoint.Address6 })
+            if (Ip(text) is { } address)
+            {
+                var family = Family(address);
+                var chain = $"vip_{address}".Replace(':', '-');
+                var own = targets.Where(target => Family(target) == family).Select(target => $"{target}").ToArray();
+                var diverted = string.Concat((service.Http?.MeshPorts ?? [])
+                    .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
+                    .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasSocketMatch)));
+                Chains[chain] = own.Length == 0 ? diverted : diverted + Dnat("", Protocol(address), service.BySource
+                    ? Rotation.BySource(own, Protocol(address))
+                    : Rotation.InTurn(own, $"{self} {chain}"));
+                Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
+            }
+    }
+
+    private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> carried, MeshDiversion mesh)
+    {
+        var backends = new NameBackends(view);
+        foreach (var name in view.Names.Values)
+            if (name.Address is { } both && carried.TryGetValue(both.Network, out var network))
+                foreach (var address in Both(both).Where(address => Family(address) == 4 || !network.HidesIpv6))
+                {
+                    var chain = $"vip_{address}".Replace(':', '-');
+                    Chains[chain] = NameChain.Of(name, address, backends, mesh, $"{view.Self} {chain}");
+                    Elements.Add(new RuleElement($"inet sn vip{Family(address)}", $"{address}", $"goto {chain}"));
+                }
+    }
+
+    /// <summary>A service that publishes the port keeps it: two elements with one key would fail all rules.</summary>
+    private void AddGateway(uint port)
+    {
+        var chain = $"pub_tcp_{port}";
+        if (Chains.TryAdd(chain, ProxyRules.Gateway(port)))
+            Elements.Add(new RuleElement("inet sn pub", $"tcp . {port}", $"goto {chain}"));
+    }
+
+    private void AddPublished(RoutedService service, PortConfig port, IEnumerable<RoutedTask> serving, int self)
+    {
+        var protocol = ProtocolName.Of(port.Protocol);
+        var chain = $"pub_{protocol}_{port.Published}";
+        var rules = new List<string>();
+        var targets = (
+            from task in serving
+            let target = TargetOf(task, port)
+            where target > 0
+            from address in EntriesOf(task)
+            select new IPEndPoint(address, (int)target)).ToArray();
+        foreach (var family in new[] { 4, 6 })
+        {
+            var own = targets.Where(target => Family(target.Address) == family)
+                .Select(target => $"{target.Address} . {target.Port}").ToArray();
+            if (own.Length > 0)
+                rules.Add(Translation(own, family, protocol, service.BySource, $"{self} {chain} {family}"));
+        }
+        Chains[chain] = string.Join('\n', rules);
+        Elements.Add(new RuleElement("inet sn pub", $"{protocol} . {port.Published}", $"goto {chain}"));
+    }
+
+    /// <summary>
+    /// Where tasks of this node got what came to published ports, and get nothing new any more; each with who had it
+    /// last.
+    /// </summary>
+    private static Dictionary<IPAddress, ServiceId> FormerEntries(NetworkView view)
+    {
+        var former = new Dictionary<IPAddress, ServiceId>();
+        foreach (var task in view.Former)
+            foreach (var address in EntriesOf(task))
+                former[address] = task.Service;
+        foreach (var task in view.Tasks.Values)
+            foreach (var address in EntriesOf(task))
+                if (task.Node == view.Self && !task.Serves)
+                    former[address] = task.Service;
+                else
+                    former.Remove(address);
+        return former;
+    }
+
+    private void AddFormer(IGrouping<ServiceId, IPAddress> former, IEnumerable<RoutedTask> serving, int self)
+    {
+        foreach (var targets in serving.SelectMany(EntriesOf).GroupBy(Family))
+        {
+            var chain = $"former_{former.Key}_{targets.Key}";
+            Chains[chain] = Dnat("", Protocol(targets.First()),
+                Rotation.InTurn([.. targets.Select(target => $"{target}")], $"{self} {chain}"));
+            foreach (var address in former.Where(address => Family(address) == targets.Key))
+                Elements.Add(new RuleElement($"inet sn former{targets.Key}", $"{address}", $"goto {chain}"));
+        }
+    }
+
+    private void AddLocal(LocalPort port)
+    {
+        foreach (var (entry, target) in port.Ways())
+        {
+            var family = Family(entry);
+            var protocol = ProtocolName.Of(port.Key.Protocol);
+            var chain = $"here_{protocol}_{port.Key.Number}_{entry}".Replace(':', '-');
+            Chains[chain] = Translation([$"{target} . {port.Target}"], family, protocol, bySource: false, "");
+            Elements.Add(new RuleElement(
+                $"inet sn here{family}", $"{entry} . {protocol} . {port.Key.Number}", $"goto {chain}"));
+        }
+    }
+
+    private static string Translation(
+        string[] targets, int family, string protocol, bool bySource, string node)
+    {
+        var ip = family == 4 ? "ip" : "ip6";
+        var to = bySource ? Rotation.BySource(targets, ip) : Rotation.InTurn(targets, node);
+        if (targets.Length == 1)
+            to = Rotation.OnlyEndpoint(to);
+        return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);
+    }
+
+    /// <summary>
+    /// A packet that is in the chain while a transaction replaces it still runs the old rule, but finds that rule's map
+    /// empty. It would then be refused. Dropping it makes the client retransmit instead.
+    /// </summary>
+    /// <param name="match">empty, or conditions with a trailing space</param>
+    internal static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
+
+    /// <summary>A task that was made before its service changed may listen elsewhere, or not at all.</summary>
+    private static uint TargetOf(RoutedTask task, PortConfig port) => (task.Ports.FirstOrDefault(
+        own => own.Protocol == port.Protocol && own.Published == port.Published) ?? port).Target;
+
+    /// <summary>Addresses of these tasks on the network, both families.</summary>
+    private static IPAddress[] Targets(IEnumerable<RoutedTask> tasks, NetworkId network) =>
+        [.. tasks.SelectMany(task => task.Addresses).Where(address => address.Network == network).SelectMany(Both)];
+
+    /// <summary>Where it gets what comes to published ports.</summary>
+    private static IEnumerable<IPAddress> EntriesOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(Both);
+
+    private static IEnumerable<IPAddress> Both(NetworkAddress address) =>
+        new[] { Ip(address.Address), Ip(address.Address6) }.OfType<IPAddress>();
+
+    private static IPAddress? Ip(string text) => IPAddress.TryParse(text, out var address) ? address : null;
+
+    private static int Family(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4;
+
+    private static string Protocol(IPAddress address) => Family(address) == 4 ? "ip" : "ip6";
+}
+
+/// <summary>An element of a set, or of a map when it has a value.</summary>
+/// <param name="Set">with family and table</param>
+internal readonly record struct RuleElement(string Set, string Key, string Value = "")
+{
+    internal static IComparer<RuleElement> Order { get; } = Comparer<RuleElement>.Create((one, other) =>
+        string.CompareOrdinal(one.Set, other.Set) is not 0 and var sets ? sets
+            : string.CompareOrdinal(one.Key, other.Key) is not 0 and var keys ? keys
+            : string.CompareOrdinal(one.Value, other.Value));
+
+    public override string ToString() => Value.Length == 0 ? Key : $"{Key} : {Value}";
+}
+
+/// <summary>How something that <c>ip</c> or <c>bridge</c> makes comes and goes.</summary>
+/// <param name="Make">may be said again; empty when nobody knows how it was made</param>
+/// <param name="Hop">the next hop of a route to a task; empty for anything else</param>
+internal readonly record struct LinkEntry(string Make, string Undo, string Hop = "");

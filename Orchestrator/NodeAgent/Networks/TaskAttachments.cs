@@ -1,0 +1,87 @@
+using System.Net;
+using Orchestrator.NodeAgent.Networks.Dns;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>What a task's runtime is told, so that the task joins its networks.</summary>
+internal static class TaskAttachments
+{
+    /// <param name="mtu">longest packet that its networks carry</param>
+    /// <param name="hasIpv6">the kernel takes addresses of IPv6</param>
+    /// <returns>an <see cref="Attachment"/> a network, as text; empty for one that the engine carries itself</returns>
+    internal static ImmutableArray<string> Of(TaskNetworks task, int mtu, bool hasIpv6)
+    {
+        // Chosen with the IPv6 addresses, like the managers' first address of the task, whatever this host supports.
+        var gate = GateOf(task)?.Network.Id;
+        if (!hasIpv6)
+            task = task with { Networks = [.. task.Networks.Select(network => network with { Address6 = "" })] };
+        return
+        [
+            .. task.Networks.Select(network => network.Network.ForeignDriver.Length > 0
+                ? ""
+                : Make(network, task, network.Network.Id == gate, mtu).ToString()),
+        ];
+    }
+
+    /// <summary>
+    /// The gateway is the only server: it forwards to the service's own. Without a search domain, host names with a dot
+    /// would make one.
+    /// </summary>
+    /// <returns>empty when only the engine's networks are joined</returns>
+    internal static string ResolverText(TaskNetworks task, DnsConfig host)
+    {
+        if (GateOf(task) is not { } gate)
+            return "";
+
+        // On an internal network the host's domains are refused, and some resolvers give up at the first refusal.
+        var dns = HostDns.Override(gate.Network.Internal ? host with { Search = [] } : host, task.Dns);
+        var options = dns.Options.Any(option => option.StartsWith("ndots:", StringComparison.Ordinal))
+            ? dns.Options
+            : dns.Options.Insert(0, "ndots:0");
+        return $"nameserver {gate.Network.Gateway}\n"
+            + $"search {(dns.Search.IsEmpty ? "." : string.Join(' ', dns.Search))}\n"
+            + $"options {string.Join(' ', options)}\n";
+    }
+
+    /// <summary>
+    /// The way outside, one of a task's networks: not an internal one if there is another, and one with IPv6 rather
+    /// than without.
+    /// </summary>
+    private static AssignedNetwork? GateOf(TaskNetworks task) =>
+        task.Networks.Where(network => network.Network.ForeignDriver.Length == 0)
+            .OrderBy(network => network.Network.Internal ? 1 : 0)
+            .ThenBy(network => network.Address6.Length == 0 ? 1 : 0)
+            .FirstOrDefault();
+
+    private static Attachment Make(AssignedNetwork network, TaskNetworks task, bool isGate, int mtu)
+    {
+        var (own, on) = (network, network.Network);
+        try
+        {
+            return new Attachment
+            {
+                IsGate = isGate,
+                Address = IPAddress.Parse(own.Address),
+                Gateway = IPAddress.Parse(on.Gateway),
+                Network = on.Number,
+                Subnet = IPNetwork.Parse(on.Subnet),
+                ExtraSubnets = on.Ingress ? [] : [.. on.ExtraSubnets.Select(IPNetwork.Parse)],
+                Mtu = mtu,
+                Address6 = own.Address6.Length == 0 ? null : IPAddress.Parse(own.Address6),
+                Gateway6 = own.Address6.Length == 0 ? null : IPAddress.Parse(on.Gateway6),
+                Subnet6 = own.Address6.Length == 0 ? null : IPNetwork.Parse(on.Subnet6),
+                Others =
+                [
+                    .. task.Networks.Where(other => other != network)
+                        .SelectMany(other => new[] { other.Address, other.Address6 })
+                        .Where(text => text.Length > 0).Select(IPAddress.Parse),
+                ],
+            };
+        }
+        catch (FormatException e)
+        {
+            throw new NetworkException(
+                $"task {task.Task} has no valid address on network '{on.Name}' yet: {e.Message}", e);
+        }
+    }
+}

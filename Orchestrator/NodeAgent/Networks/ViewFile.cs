@@ -1,0 +1,47 @@
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>
+/// What the managers said last, kept for a host that starts while no manager answers. Written now and then: it need not
+/// be the newest. It holds the gateway's private keys, so autolock encrypts it.
+/// </summary>
+internal sealed class ViewFile(NodeNetworkSettings settings)
+{
+    private readonly string _path = Path.Combine(settings.Directory, "view");
+    private NetworkView? _saved;
+    private NetworkView _attempted = NetworkView.Empty;
+
+    /// <returns>null when there is none that can be read</returns>
+    internal NetworkView? Load()
+    {
+        try
+        {
+            return File.Exists(_path)
+                ? NetworkView.Empty.With(RecordSerializer.Deserialize<NetworkSet>(settings.ReadSecret(_path)))
+                : null;
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Certificates and access rules of domains are saved at once, unlike the tasks.</summary>
+    internal bool IsUrgent(NetworkView view) => !ReferenceEquals(view.Certificates, _attempted.Certificates)
+        || !ReferenceEquals(view.Proxy, _attempted.Proxy)
+        || (!ReferenceEquals(view.Services, _attempted.Services) && !HttpOf(view).SequenceEqual(HttpOf(_attempted)));
+
+    internal void Save(NetworkView view)
+    {
+        _attempted = view;
+        if (ReferenceEquals(view, _saved))
+            return;
+        Directory.CreateDirectory(settings.Directory);
+        settings.WriteSecret(_path, RecordSerializer.Serialize(view.Whole()));
+        _saved = view;
+    }
+
+    private static IEnumerable<HttpService> HttpOf(NetworkView view) =>
+        view.Services.Values.Select(service => service.Http).OfType<HttpService>();
+}

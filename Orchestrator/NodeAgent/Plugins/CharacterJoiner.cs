@@ -1,0 +1,30 @@
+using System.Buffers;
+using System.Text;
+
+namespace Orchestrator.NodeAgent.Plugins;
+
+/// <summary>
+/// The runtimes split long lines at a byte count, but a sink gets each piece as text. This moves the first bytes of a
+/// split UTF-8 character to the next piece of its stream. Pure.
+/// </summary>
+internal sealed class CharacterJoiner
+{
+    /// <summary>A shorter piece ends its line or the log.</summary>
+    public const int PieceBytes = 64 * 1024;
+
+    private readonly byte[]?[] _held = new byte[]?[(int)LogStream.System + 1];
+
+    public LogLine Join(LogLine line)
+    {
+        ref var held = ref _held[(int)line.Stream];
+        var isSplit = line.Text.Length >= PieceBytes;
+        if (held is null && !isSplit)
+            return line;
+        byte[] text = [.. held ?? [], .. line.Text.Span];
+        var end = isSplit && Rune.DecodeLastFromUtf8(text, out _, out var length) == OperationStatus.NeedMoreData
+            ? text.Length - length
+            : text.Length;
+        held = end < text.Length ? text[end..] : null;
+        return line with { Text = text.AsMemory(0, end) };
+    }
+}

@@ -1,0 +1,148 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Plugins;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Plugins;
+
+/// <summary>
+/// Sends the logs of this node's tasks to one plugin: a reader per container, one bounded queue, and one request at a
+/// time. It only reads the agent's records, so the agent never waits for it.
+/// </summary>
+internal sealed class LogSink(
+    SinkCaller sink, SinkProgress progress, IContainerRuntime runtime, Func<ImmutableArray<TaskRecord>> tasks,
+    TimeProvider clock)
+{
+    public const string Route = "/v1/sink/logs";
+
+    public static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Of lines of up to 64 KiB.</summary>
+    private const int QueueLength = 256;
+
+    /// <summary>A node with many tasks must not flood its runtime with requests.</summary>
+    private const int MaxStartsPerScan = 25;
+
+    private const int ScansPerSave = 4;
+
+    private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(200);
+    private static readonly Backoff Retries = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10));
+
+    private readonly Channel<SinkEntry> _queue = Channel.CreateBounded<SinkEntry>(QueueLength);
+    private readonly Dictionary<string, ReaderRun> _runs = new(StringComparer.Ordinal);
+
+    public string Hostname { get; init; } = "";
+
+    public static SinkLoops Loops(AgentContext agent, Func<ImmutableArray<TaskRecord>> tasks)
+    {
+        var log = agent.Loggers.For("Agents.Sinks.LogSink");
+        return new SinkLoops(agent.Plugins, ExtensionPoints.Logs, RunAsync, agent.Clock, log);
+
+        Task RunAsync(PluginRecord plugin, CancellationToken ct) => new LogSink(
+            new SinkCaller(agent.Plugins, plugin, Route, log),
+            new SinkProgress(Path.Combine(agent.Options.DataDirectory, $"sink-{plugin.Name}.positions"), log),
+            agent.Runtime, tasks, agent.Clock)
+        {
+            Hostname = agent.Options.Hostname,
+        }.RunAsync(ct);
+    }
+
+    /// <summary>Until cancelled; once.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        foreach (var saved in progress.Load())
+            Add(saved);
+        var sending = SendAsync(life.Token);
+        try
+        {
+            for (var scan = 1; !sending.IsCompleted; scan = (scan + 1) % ScansPerSave)
+            {
+                await ScanAsync(life.Token);
+                if (scan == 0)
+                    progress.Save();
+                await Task.Delay(ScanInterval, clock, ct);
+            }
+            await sending;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await Task.WhenAll([sending, .. _runs.Values.Select(run => run.Work)])
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            progress.Save();
+        }
+    }
+
+    private async Task ScanAsync(CancellationToken ct)
+    {
+        var phases = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (container, phase) in tasks().SelectMany(SinkContainer.Of))
+        {
+            phases[container.Id] = phase;
+            if (_runs.ContainsKey(container.Id))
+                continue;
+            Add(container);
+            progress.Put(container);
+        }
+        var starts = 0;
+        foreach (var (id, run) in _runs.Where(pair => pair.Value.Work.IsCompleted).ToArray())
+        {
+            await run.Work;
+            // A container without a task is checked until it is gone.
+            var phase = phases.GetValueOrDefault(id);
+            if (run.Reader.IsRemoved && phase is null)
+            {
+                // Through the queue, so that it follows the container's last lines.
+                if (_queue.Writer.TryWrite(new SinkEntry(run.Reader.Container, null) { IsRemoved = true }))
+                    _runs.Remove(id);
+            }
+            else if ((phase is null || phase != run.Phase) && starts++ < MaxStartsPerScan)
+                _runs[id] = run with { Phase = phase, Work = run.Reader.RunAsync(ct) };
+        }
+    }
+
+    private void Add(SinkContainer container) => _runs[container.Id] =
+        new ReaderRun(new SinkReader(container, runtime, progress, _queue.Writer, clock), null, Task.CompletedTask);
+
+    private async Task SendAsync(CancellationToken ct)
+    {
+        while (await _queue.Reader.WaitToReadAsync(ct))
+        {
+            var batch = await GatherAsync(ct);
+            if (batch.HasLines)
+            {
+                var body = batch.ToJson(Hostname);
+                for (var failures = 1; !await sink.TrySendAsync(body, ct); failures++)
+                    await Task.Delay(Retries.Delay(failures, chance: 0), clock, ct);
+            }
+            foreach (var entry in batch.Entries)
+                if (entry.IsRemoved)
+                    progress.Remove(entry.Container);
+                else
+                    progress.Put(entry.Container);
+        }
+    }
+
+    private async Task<SinkBatch> GatherAsync(CancellationToken ct)
+    {
+        var batch = new SinkBatch();
+        using var linger = new CancellationTokenSource(Linger, clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, linger.Token);
+        try
+        {
+            while (!batch.IsFull)
+                batch.Add(_queue.Reader.TryRead(out var entry) ? entry : await _queue.Reader.ReadAsync(either.Token));
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            // The batch goes out as it is.
+        }
+        return batch;
+    }
+
+    /// <param name="Phase">the container's phase when <paramref name="Work"/> started</param>
+    private sealed record ReaderRun(SinkReader Reader, string? Phase, Task Work);
+}

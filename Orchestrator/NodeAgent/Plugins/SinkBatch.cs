@@ -1,0 +1,78 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+
+namespace Orchestrator.NodeAgent.Plugins;
+
+/// <summary>An element of a sink's queue.</summary>
+/// <param name="Container">the progress to record once the sink has accepted this element</param>
+/// <param name="Line">a gap has the stream <c>System</c>; null if there is only progress to record</param>
+internal sealed record SinkEntry(SinkContainer Container, LogLine? Line)
+{
+    public bool IsRemoved { get; init; }
+}
+
+/// <summary>The lines of one request to a log sink.</summary>
+internal sealed class SinkBatch
+{
+    public const int MaxEntries = 1000;
+
+    /// <summary>The line that reaches it is the batch's last. A line has at most 64 KiB.</summary>
+    public const int MaxTextBytes = 1024 * 1024;
+
+    private readonly List<SinkEntry> _entries = [];
+    private int _bytes;
+
+    public IReadOnlyList<SinkEntry> Entries => _entries;
+
+    public bool IsFull => _entries.Count >= MaxEntries || _bytes >= MaxTextBytes;
+
+    public bool HasLines => _entries.Exists(entry => entry.Line is not null);
+
+    public void Add(SinkEntry entry)
+    {
+        _entries.Add(entry);
+        _bytes += entry.Line?.Text.Length ?? 0;
+    }
+
+    public ReadOnlyMemory<byte> ToJson(string hostname)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        {
+            json.WriteStartObject();
+            json.WriteStartArray("lines");
+            foreach (var (container, line) in _entries)
+                if (line is not null)
+                    Write(json, container, line, hostname);
+            json.WriteEndArray();
+            json.WriteEndObject();
+        }
+        return body.WrittenMemory;
+    }
+
+    private static void Write(Utf8JsonWriter json, SinkContainer container, LogLine line, string hostname)
+    {
+        var isGap = line.Stream == LogStream.System;
+        var stream = isGap ? "gap" : line.Stream == LogStream.Stdout ? "stdout" : "stderr";
+        var text = line.Text.Span;
+        var isWhole = text is [.., (byte)'\n'];
+        json.WriteStartObject();
+        json.WriteString("id", $"{container.TaskId}/{container.Name}/{stream}/{line.Timestamp.UtcTicks}/"
+            + $"{(isGap ? 0 : container.Position!.Number)}");
+        json.WriteString("time", line.Timestamp.UtcDateTime);
+        json.WriteString("stream", stream);
+        json.WriteString("text", Encoding.UTF8.GetString(isWhole ? text[..^1] : text));
+        json.WriteBoolean("partial", !isWhole && !isGap);
+        json.WriteString("namespace", container.Namespace);
+        json.WriteString("service", container.ServiceName);
+        json.WriteString("serviceId", container.ServiceId);
+        json.WriteString("task", container.TaskName);
+        json.WriteString("taskId", container.TaskId);
+        json.WriteString("container", container.Name);
+        json.WriteString("node", hostname);
+        json.WriteString("nodeId", container.NodeId);
+        json.WriteEndObject();
+    }
+}

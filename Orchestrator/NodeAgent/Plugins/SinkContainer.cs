@@ -1,0 +1,83 @@
+using MessagePack;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Plugins;
+
+/// <summary>A container's log and a sink's progress in it. It outlives the task, to report a gap.</summary>
+[MessagePackObject]
+public sealed record SinkContainer
+{
+    [Key(0)] public required string Id { get; init; }
+
+    /// <summary>Its name in the pod, also for the main container.</summary>
+    [Key(1)] public string Name { get; init; } = "";
+
+    [Key(2)] public string TaskId { get; init; } = "";
+
+    [Key(3)] public string TaskName { get; init; } = "";
+
+    [Key(4)] public string ServiceId { get; init; } = "";
+
+    [Key(5)] public string ServiceName { get; init; } = "";
+
+    [Key(6)] public string Namespace { get; init; } = "";
+
+    [Key(7)] public string NodeId { get; init; } = "";
+
+    /// <summary>Null until a line has been read.</summary>
+    [Key(8)] public SinkPosition? Position { get; init; }
+
+    /// <summary>The log was read to its end, so removing the container loses nothing.</summary>
+    [Key(9)] public bool IsComplete { get; init; }
+
+    /// <summary>The containers of a task that have started.</summary>
+    /// <returns>each with a phase, which changes whenever a log that had ended may have grown</returns>
+    internal static IEnumerable<(SinkContainer Container, string Phase)> Of(TaskRecord task)
+    {
+        var state = task.Status.State;
+        if (task.ContainerId.Length > 0
+            && (task.Started || state is TaskState.Running or TaskState.Complete or TaskState.Failed))
+            yield return (
+                Of(task.Assignment, task.ContainerId, PodOptions.MainName.Read(task.Assignment.ServiceLabels)),
+                $"{state} {task.Status.Restarts} {task.Status.Suspension?.Number} {task.Status.Container?.Pid}");
+        foreach (var member in task.Status.Containers)
+            if (member is { ContainerId.Length: > 0, State: not PodContainerState.Waiting })
+                yield return (
+                    Of(task.Assignment, member.ContainerId, member.Name), $"{member.State} {member.Restarts}");
+    }
+
+    private static SinkContainer Of(Assignment task, string id, string name) => new()
+    {
+        Id = id,
+        Name = name,
+        TaskId = task.TaskId.Value,
+        TaskName = task.TaskName,
+        ServiceId = task.ServiceId.Value,
+        ServiceName = task.ServiceName,
+        Namespace = task.Namespace.Length > 0 ? task.Namespace : Namespaces.Default,
+        NodeId = task.NodeId.Value,
+    };
+}
+
+/// <summary>
+/// Identifies a line, because the runtimes have no offsets. Times repeat within a stream, and are not ordered across
+/// the two streams.
+/// </summary>
+[MessagePackObject]
+public sealed record SinkPosition
+{
+    [Key(0)] public DateTimeOffset Time { get; init; }
+
+    [Key(1)] public LogStream Stream { get; init; }
+
+    /// <summary>From 1, among the stream's lines of this time. 0 is the position just before the first.</summary>
+    [Key(2)] public int Number { get; init; }
+}
+
+/// <summary>The contents of a sink's progress file.</summary>
+[MessagePackObject]
+public sealed record SinkProgressImage
+{
+    [Key(0)] public ImmutableArray<SinkContainer> Containers { get; init; } = [];
+}

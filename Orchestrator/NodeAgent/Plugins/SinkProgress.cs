@@ -1,0 +1,66 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.NodeAgent.Plugins;
+
+/// <summary>The log positions that one sink has accepted, and their file. Losing the file causes duplicates.</summary>
+internal sealed partial class SinkProgress(string path, ILogger log)
+{
+    private readonly ConcurrentDictionary<string, SinkContainer> _containers = new(StringComparer.Ordinal);
+    private bool _hasChanged;
+    private bool _isFailing;
+
+    public ImmutableArray<SinkContainer> Load()
+    {
+        try
+        {
+            if (File.Exists(path))
+                foreach (var one in RecordSerializer.Deserialize<SinkProgressImage>(File.ReadAllBytes(path)).Containers)
+                    _containers[one.Id] = one;
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            LogUnreadable(log, path, e.Message);
+        }
+        return [.. _containers.Values];
+    }
+
+    public void Put(SinkContainer container)
+    {
+        _containers[container.Id] = container;
+        Volatile.Write(ref _hasChanged, true);
+    }
+
+    public void Remove(SinkContainer container)
+    {
+        _containers.TryRemove(container.Id, out _);
+        Volatile.Write(ref _hasChanged, true);
+    }
+
+    /// <summary>From one thread at a time.</summary>
+    public void Save()
+    {
+        if (!Interlocked.Exchange(ref _hasChanged, false))
+            return;
+        try
+        {
+            var image = new SinkProgressImage { Containers = [.. _containers.Values] };
+            DurableFile.Replace(path, RecordSerializer.Serialize(image));
+            _isFailing = false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (!_isFailing)
+                LogNotSaved(log, path, e.Message);
+            _isFailing = true;
+            Volatile.Write(ref _hasChanged, true);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "cannot read {Path}, so all retained logs are sent again: {Error}")]
+    private static partial void LogUnreadable(ILogger logger, string path, string error);
+
+    [LoggerMessage(LogLevel.Warning, "cannot write {Path}, retrying: {Error}")]
+    private static partial void LogNotSaved(ILogger logger, string path, string error);
+}

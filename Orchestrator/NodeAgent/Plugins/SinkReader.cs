@@ -1,0 +1,185 @@
+using System.Text;
+using System.Threading.Channels;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Plugins;
+
+/// <summary>
+/// Copies one container's log into a sink's queue. A full queue only pauses this reader: the runtime's log files are
+/// the buffer, and the task never waits for them to be read.
+/// </summary>
+internal sealed class SinkReader(
+    SinkContainer saved, IContainerRuntime runtime, SinkProgress progress, ChannelWriter<SinkEntry> queue,
+    TimeProvider clock)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan InspectLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>A reader that has waited longer for the queue may have been overtaken by the rotation.</summary>
+    private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
+
+    /// <summary>A late reader that gets no line for this long has reached the end of its open files.</summary>
+    private static readonly TimeSpan IdleLimit = TimeSpan.FromMilliseconds(500);
+
+    private SinkContainer _container = saved;
+    private bool _wasRunning;
+
+    /// <summary>The container's progress at the runtime's last notice, which each reading may repeat.</summary>
+    private SinkContainer? _noticed;
+
+    private enum ReadEnd
+    {
+        Complete,
+
+        /// <summary>The end of the open files, which may not have been the end of the log.</summary>
+        Late,
+        Reopen,
+    }
+
+    public SinkContainer Container => _container;
+
+    /// <summary>The container no longer exists, and all its entries are queued.</summary>
+    public bool IsRemoved { get; private set; }
+
+    /// <summary>Until the container has stopped and its log is read. May be called again after that.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        await Task.Yield();
+        while (true)
+        {
+            try
+            {
+                if (await TryFinishAsync(ct))
+                    return;
+            }
+            catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
+            {
+                await EndAsync($"the log cannot be read: {e.Message}", ct);
+                if (!_wasRunning)
+                    return;
+                await Task.Delay(RefusalDelay, clock, ct);
+            }
+            catch (Exception e) when (e is RuntimeException or IOException or HttpRequestException)
+            {
+                // The runtime is unavailable, or the next inspection finds that the container is gone.
+            }
+            await Task.Delay(RetryDelay, clock, ct);
+        }
+    }
+
+    private async Task<bool> TryFinishAsync(CancellationToken ct)
+    {
+        var container = await InspectAsync(ct);
+        _wasRunning = container?.State == ContainerState.Running;
+        if (container is not null)
+        {
+            var end = container.State == ContainerState.Created ? ReadEnd.Complete : await ReadAsync(container, ct);
+            if (end == ReadEnd.Reopen)
+                return false;
+            container = await InspectAsync(ct);
+            // Only a log that was opened after the exit is read from a fixed set of files.
+            if (end == ReadEnd.Late && _wasRunning && container is not null)
+                return false;
+            if (end == ReadEnd.Complete || container is not null)
+                await SetCompleteAsync(true, ct);
+            if (container is not null)
+                return container.State != ContainerState.Running;
+        }
+        await EndAsync("lines may be missing: the container was removed before its log was read", ct);
+        return IsRemoved = true;
+    }
+
+    /// <summary>
+    /// A late reader reopens the log as soon as it is idle. The next line may be the last one of a task that is being
+    /// removed, and then no log is left to reopen.
+    /// </summary>
+    private async Task<ReadEnd> ReadAsync(ContainerObservation container, CancellationToken ct)
+    {
+        using var idle = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
+        try
+        {
+            return await CopyAsync(container, idle, ct);
+        }
+        catch (OperationCanceledException) when (idle.IsCancellationRequested && !ct.IsCancellationRequested)
+        {
+            return ReadEnd.Reopen;
+        }
+    }
+
+    private async Task<ReadEnd> CopyAsync(
+        ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
+        var (resumption, joiner, isGone) = (new LogResumption(_container.Position), new CharacterJoiner(), false);
+        var options = new LogOptions { Follow = true, Since = resumption.Since };
+        var opened = clock.GetUtcNow();
+        var (paused, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
+        // Opening scans the log. Counting that time keeps a large log from being scanned continually.
+        bool IsLate() => paused > MaxLag + openingTime;
+        await foreach (var piece in runtime.LogsAsync(container, options, either.Token))
+        {
+            idle.CancelAfter(Timeout.InfiniteTimeSpan);
+            var line = joiner.Join(piece);
+            if (line.Stream == LogStream.System)
+            {
+                if (!resumption.IsSeeking && (_noticed is null || _noticed.Position != _container.Position))
+                    await queue.WriteAsync(new SinkEntry(_noticed = _container, line), ct);
+                continue;
+            }
+            openingTime ??= clock.GetUtcNow() - opened;
+            // Docker silently skips files that were created and rotated while a reader was paused. Reading again from
+            // the position shows whether that happened.
+            if (IsLate() && line.Timestamp > opened && !isGone)
+            {
+                if (await InspectAsync(ct) is not null)
+                    return ReadEnd.Reopen;
+                isGone = true; // the open files are all that is left
+            }
+            if (_wasRunning)
+                await SetCompleteAsync(false, ct);
+            if (resumption.Take(line, out var followsGap) is not { } position)
+                continue;
+            if (followsGap)
+                await GapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
+            // Recorded even while the sink is down, so that a rotation is noticed after a restart.
+            if (_container.Position is null)
+                progress.Put(_container with { Position = position with { Number = 0 } });
+            _container = _container with { Position = position, IsComplete = false };
+            var begin = clock.GetTimestamp();
+            await queue.WriteAsync(new SinkEntry(_container, line), ct);
+            var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
+            paused = isCaughtUp ? TimeSpan.Zero : paused + clock.GetElapsedTime(begin);
+            if (IsLate() && _wasRunning && !isGone)
+                idle.CancelAfter(IdleLimit);
+        }
+        return isGone || IsLate() ? ReadEnd.Late : ReadEnd.Complete;
+    }
+
+    private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>
+        Timed.RunAsync(token => runtime.InspectAsync(_container.Id, token), InspectLimit, clock, ct);
+
+    /// <summary>Reports a gap, unless the log had been read to its end.</summary>
+    private async Task EndAsync(string reason, CancellationToken ct)
+    {
+        if (_container.IsComplete)
+            return;
+        _container = _container with { IsComplete = true };
+        await GapAsync(reason, clock.GetUtcNow(), ct);
+    }
+
+    private ValueTask SetCompleteAsync(bool isComplete, CancellationToken ct)
+    {
+        if (_container.IsComplete == isComplete)
+            return ValueTask.CompletedTask;
+        _container = _container with { IsComplete = isComplete };
+        return queue.WriteAsync(new SinkEntry(_container, null), ct);
+    }
+
+    private ValueTask GapAsync(string reason, DateTimeOffset time, CancellationToken ct) => queue.WriteAsync(
+        new SinkEntry(_container, new LogLine
+        {
+            TaskId = new TaskId(_container.TaskId), Stream = LogStream.System, Timestamp = time,
+            Text = Encoding.UTF8.GetBytes(reason),
+        }), ct);
+}

@@ -1,0 +1,38 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Probes;
+
+/// <summary>Connects to a port of a task from within the task's network namespace.</summary>
+/// <param name="Address">where the task listens for others</param>
+internal sealed record ProbeDialer(int Pid, IPAddress Address)
+{
+    /// <summary>A handler without proxy, cookies and redirects, for one probe.</summary>
+    public SocketsHttpHandler CreateHandler() => new()
+    {
+        AllowAutoRedirect = false,
+        UseProxy = false,
+        UseCookies = false,
+        ConnectCallback = async (context, ct) =>
+            new NetworkStream(await ConnectAsync(context.DnsEndPoint.Port, ct), ownsSocket: true),
+    };
+
+    public async Task<Socket> ConnectAsync(int port, CancellationToken ct)
+    {
+        var path = $"/proc/{Pid}/ns/net";
+        // Our own namespace is not entered, so a daemon that is not root can probe it.
+        var space = new FileInfo(path).LinkTarget == new FileInfo("/proc/self/ns/net").LinkTarget ? "" : path;
+        var socket = NamespaceThread.OpenSocket(space, SocketType.Stream);
+        try
+        {
+            await socket.ConnectAsync(new IPEndPoint(Address, port), ct);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

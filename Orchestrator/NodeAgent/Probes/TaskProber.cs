@@ -1,0 +1,185 @@
+using System.Net;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Secrets;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Probes;
+
+/// <summary>What a probe says of a task from now on.</summary>
+/// <param name="Kind">readiness or liveness</param>
+/// <param name="Why">why the answer is no; empty for a yes</param>
+internal sealed record ProbeFinding(ProbeOptions Kind, string Why);
+
+/// <summary>Asks one task again and again, while it runs, what its service's labels want to know.</summary>
+/// <param name="found">is told when the answer has changed; from any thread</param>
+internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found) : IAsyncDisposable
+{
+    /// <summary>Of a task that starts, for what costs next to nothing.</summary>
+    private static readonly TimeSpan QuickPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CommandPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>Before another reason for the same answer is told, doubled each time: some have the time of day in it.
+    /// </summary>
+    private static readonly TimeSpan ReasonPause = TimeSpan.FromSeconds(30);
+
+    private CancellationTokenSource _stop = new();
+    private Task _asking = Task.CompletedTask;
+    private int _pid;
+    private bool _hasFollowed;
+
+    /// <summary>Begins, goes on or ends as the container does.</summary>
+    public async Task FollowAsync(TaskAndContainer view)
+    {
+        if (view.Seen is ContainerFinding.NotLooked
+            or ContainerFinding.Seen { Container: { State: ContainerState.Running, Pid: 0 } })
+            return;
+        var running = view.Seen is ContainerFinding.Seen { Container: { State: ContainerState.Running } container }
+            && !view.Task.Dropped && view.Task.Assignment.Desired < TaskState.Shutdown
+            ? container
+            : null;
+        if (_pid == (running?.Pid ?? 0))
+            return;
+        await EndAsync();
+        if (running is null)
+            return;
+        _pid = running.Pid;
+        _stop.Dispose();
+        _stop = new CancellationTokenSource();
+        // After a restart of the daemon, a container that has been ready does not face its startup probe again.
+        var hasStarted = !_hasFollowed
+            && view.Task is ({ IsReady: true } or { Status.State: TaskState.Running, Unready.Length: > 0 });
+        _hasFollowed = true;
+        var ct = _stop.Token;
+        if (view.Task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel))
+            _asking = Task.Run(() => ProbeAsync(view.Task, running, hasStarted, ct), ct);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await EndAsync();
+        _stop.Dispose();
+    }
+
+    private async Task EndAsync()
+    {
+        await _stop.CancelAsync();
+        await _asking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _pid = 0;
+    }
+
+    private async Task ProbeAsync(
+        TaskRecord task, ContainerObservation container, bool hasStarted, CancellationToken ct)
+    {
+        var call = new ProbeCall(agent.Runtime, agent.Clock)
+        {
+            Expand = (words, token) => ProbedCommand.ExpandAsync(agent, task.Assignment, words, token),
+            Hide = (output, token) => OutputRedaction.HideAsync(agent, task.Assignment, output, token),
+        };
+        var (labels, address) = (task.Assignment.ServiceLabels, AddressOf(task));
+        var subject = new Subject(
+            container.StartedAt ?? agent.Now, probe => call.AskAsync(probe, container, address, ct))
+        {
+            Urgency = ActivationOptions.ScalesToZero(labels) ? ActivationOptions.HoldTimeout.Read(labels) : default,
+        };
+        if (!hasStarted && ServiceOptions.Startup.Read(labels) is { } startup)
+        {
+            if (!await AwaitStartupAsync(startup, subject, ct))
+                return;
+            if (ServiceOptions.Readiness.Read(labels) is null)
+                found(new ProbeFinding(ServiceOptions.Readiness, ""));
+        }
+        await Task.WhenAll(new[] { ServiceOptions.Readiness, ServiceOptions.Liveness }
+            .Select(kind => kind.Read(labels) is { } probe ? AskAsync(kind, probe, subject, ct) : Task.CompletedTask));
+    }
+
+    /// <summary>It probes often, but counts only one failure per interval.</summary>
+    /// <returns>false if the probe has failed</returns>
+    private async Task<bool> AwaitStartupAsync(TaskProbe probe, Subject subject, CancellationToken ct)
+    {
+        await AwaitInitialDelayAsync(probe, subject, ct);
+        var (course, countedAt, unasked) = (new HealthCourse(probe.Times, subject.StartedAt), agent.Now, 0);
+        while (true)
+        {
+            var answer = await subject.Ask(probe);
+            if (answer.IsYes == true)
+                return true;
+            if (answer.IsYes is null && ++unasked == probe.Times.Retries)
+                found(new ProbeFinding(ServiceOptions.Readiness, $"the startup probe could not be run: {answer.Why}"));
+            if (answer.IsYes == false && agent.Now - countedAt >= probe.Times.Interval)
+                (course, countedAt) = (course.After(false, agent.Now), agent.Now);
+            if (course.Health == ContainerHealth.Unhealthy)
+            {
+                found(new ProbeFinding(ServiceOptions.Liveness, $"the startup probe did not succeed: {answer.Why}"));
+                return false;
+            }
+            var due = probe.Times.Interval - (agent.Now - countedAt);
+            var pause = QuickPauseOf(probe, subject, agent.Now);
+            await LongWait.DelayAsync(due > TimeSpan.Zero ? Shorter(due, pause) : pause, agent.Clock, ct);
+        }
+    }
+
+    private Task AwaitInitialDelayAsync(TaskProbe probe, Subject subject, CancellationToken ct) =>
+        Shorter(probe.InitialDelay - (agent.Now - subject.StartedAt), probe.InitialDelay) is var rest
+        && rest > TimeSpan.Zero
+            ? LongWait.DelayAsync(rest, agent.Clock, ct)
+            : Task.CompletedTask;
+
+    private async Task AskAsync(ProbeOptions kind, TaskProbe probe, Subject subject, CancellationToken ct)
+    {
+        await AwaitInitialDelayAsync(probe, subject, ct);
+        var course = new HealthCourse(probe.Times, subject.StartedAt) { RequiredSuccesses = probe.Successes };
+        var (said, saidAt, reasonPause, unasked) = ("", agent.Now, ReasonPause, 0);
+        for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
+        {
+            if (!isFirst)
+                await LongWait.DelayAsync(PauseOf(kind, probe, course, subject, agent.Now), agent.Clock, ct);
+            var answer = await subject.Ask(probe);
+            if (answer.IsYes is not { } isYes)
+            {
+                // It may wait for ever, and somebody has to know; what was ready, or is alive, stays so.
+                if (kind == ServiceOptions.Readiness && !course.HasSucceeded && ++unasked == probe.Times.Retries)
+                    found(new ProbeFinding(kind, $"the probe could not be run: {answer.Why}"));
+                continue;
+            }
+            var before = course.Health;
+            course = course.After(isYes, agent.Now);
+            var isNewReason = course.Health == ContainerHealth.Unhealthy && !isYes && answer.Why != said
+                && agent.Now >= saidAt + reasonPause;
+            if (course.Health == before && !isNewReason)
+                continue;
+            reasonPause = isNewReason ? reasonPause * 2 : ReasonPause;
+            (said, saidAt) = (answer.Why, agent.Now);
+            found(new ProbeFinding(kind, answer.Why));
+        }
+    }
+
+    /// <summary>Whoever waits for a task that starts wants to know soon; later nothing is in a hurry.</summary>
+    private static TimeSpan PauseOf(
+        ProbeOptions kind, TaskProbe probe, HealthCourse course, Subject subject, DateTimeOffset now)
+    {
+        var isAwaited = kind == ServiceOptions.Readiness ? !course.HasSucceeded : course.IsInStartPeriod(now);
+        return isAwaited && course.Successes == 0 ? QuickPauseOf(probe, subject, now) : probe.Times.Interval;
+    }
+
+    private static TimeSpan QuickPauseOf(TaskProbe probe, Subject subject, DateTimeOffset now)
+    {
+        var least = probe.Way is ProbeWay.Command or ProbeWay.Exec ? CommandPause : QuickPause;
+        var age = now - subject.StartedAt;
+        return Shorter(age / 10 < least || age < subject.Urgency ? least : age / 10, probe.Times.Interval);
+    }
+
+    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private static IPAddress AddressOf(TaskRecord task) =>
+        task.Assignment.Networks.FirstOrDefault(joined => joined.Address.Length > 0) is { } joined
+            ? IPAddress.Parse(joined.Address)
+            : IPAddress.Loopback;
+
+    /// <summary>One run of a container.</summary>
+    private sealed record Subject(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeAnswer>> Ask)
+    {
+        /// <summary>For this time after the start, held requests may be waiting for the task.</summary>
+        public TimeSpan Urgency { get; init; }
+    }
+}

@@ -1,0 +1,77 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using Docker.DotNet;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>Runs commands in containers of an engine.</summary>
+internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
+{
+    /// <inheritdoc cref="IContainerRuntime.ExecuteAsync"/>
+    public async Task<CommandEnd> RunAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
+    {
+        var wanted = new Engine.ContainerExecCreateParameters
+        {
+            Cmd = [.. command], AttachStdout = true, AttachStderr = true,
+        };
+        var id = (await client.AskAsync(
+            (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, wanted, token), ct)).ID;
+        var output = new OutputTail();
+        using var stream = await client.AskAsync(
+            (docker, token) => docker.Exec.StartContainerExecAsync(id, new(), token), ct);
+        var hasEnded = await ReadAsync(stream, output, limit, ct);
+        var seen = await client.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(id, token), ct);
+        if (hasEnded && !seen.Running)
+            return new CommandEnd((int?)seen.ExitCode, output.Text);
+        Kill(containerId, (int)seen.Pid);
+        return new CommandEnd(null, output.Text);
+    }
+
+    /// <summary>The package's stream does not heed the token of a read: closing it ends that.</summary>
+    /// <returns>false when it takes too long</returns>
+    private async Task<bool> ReadAsync(
+        MultiplexedStream stream, OutputTail output, TimeSpan limit, CancellationToken ct)
+    {
+        using var patience = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        await using var closing = either.Token.Register(stream.Dispose);
+        var buffer = new byte[4096];
+        try
+        {
+            while (await stream.ReadOutputAsync(buffer, 0, buffer.Length, either.Token) is { EOF: false } read)
+                output.Add(buffer.AsSpan(0, read.Count));
+            return !either.IsCancellationRequested;
+        }
+        catch (Exception) when (either.IsCancellationRequested)
+        {
+            ct.ThrowIfCancellationRequested();
+            return false;
+        }
+        catch (IOException e)
+        {
+            throw client.Lost(e);
+        }
+    }
+
+    /// <summary>
+    /// An engine ends no command by itself, and those that hang would fill the container. Its number of the process is
+    /// good here only if it names one of that container.
+    /// </summary>
+    private static void Kill(string containerId, int pid)
+    {
+        try
+        {
+            if (pid <= 0 || !File.ReadAllText($"/proc/{pid}/cgroup").Contains(containerId, StringComparison.Ordinal))
+                return;
+            using var process = Process.GetProcessById(pid);
+            process.Kill(entireProcessTree: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
+            or InvalidOperationException or Win32Exception or AggregateException)
+        {
+            // It has ended meanwhile, or this daemon may not.
+        }
+    }
+}

@@ -1,0 +1,175 @@
+using System.Net;
+using Docker.DotNet.Models;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Makes a task's container, or finds the one that was made before. One call when the image is there.
+/// </summary>
+internal sealed partial class ContainerCreator(
+    EngineClient client, ClusterId cluster, TimeProvider time, ILogger log, ImageStore? images)
+{
+    /// <summary>What an engine adds to the name of a plugin that was given without a tag.</summary>
+    private const string PluginTag = ":latest";
+
+    /// <summary>A busy disk or a volume plugin may take its time.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(50);
+
+    private readonly ImageSupply _images = new(client, time, images);
+    private readonly SharedContainers _sources = new(client, cluster);
+    private readonly NetworkJoins _joins = new(client);
+    private readonly EngineVolumes _volumes = new(client, cluster);
+    private readonly VolumeSetup _setup = new(client);
+
+    public EngineNetworks Networks { get; } = new(client, cluster, log);
+
+    public VolumeSubpaths Subpaths { get; } = VolumeSubpaths.Of(cluster);
+
+    public async Task<string> CreateAsync(RuntimeTask task, CancellationToken ct)
+    {
+        var api = await client.NegotiateAsync(ct);
+        var emulatesSubpaths = SubpathMounts.AreEmulated(task, api);
+        var body = emulatesSubpaths
+            ? SubpathMounts.Map(task, api, Subpaths.PinsOf(task.Name))
+            : ContainerMapper.Map(task, api);
+        if (PushedReference.IsPushed(task.Container.Image))
+            body.Image = PushedReference.InEngine(task.Container.Image);
+        await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
+        if (!task.Shared.IsEmpty)
+        {
+            // Whoever waits for what it shares comes often: it may get its image now, but asks for a newer one later.
+            await _images.FetchAsync(task, ct);
+            await _sources.FindAsync(task.Shared, ct);
+        }
+        await _images.RefreshAsync(task, ct);
+        if (ImageUser.Matters(task) || VolumeSetup.Matters(task))
+            await _images.FetchAsync(task, ct); // a missing image must leave no volume
+        if (ImageUser.Matters(task))
+            body.User = ImageUser.Resolve(task, await client.AskAsync(
+                (docker, token) => docker.Images.InspectImageAsync(body.Image!, token), ct));
+        var sources = await _sources.FindAsync(task.Shared, ct); // some may have gone during a pull
+        ContainerMapper.Share(body.HostConfig!, sources);
+        Dictionary<string, EndpointSettings> joins = [];
+        if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
+            joins = ContainerMapper.Join(body, task.Networks, await Networks.MakeAsync(task.Networks, ct), api);
+        await _volumes.RequireAsync(task, ct);
+        await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
+        var volumes = await _setup.LocateAsync(task, ct);
+        var id = await Subpaths.CreateAsync(
+            task, volumes, emulatesSubpaths, () => CreateSharingAsync(task, body, sources, ct));
+        // Again: another task may have created the volume while the image was pulled.
+        await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
+        await VolumeSetup.ApplyAsync(task, volumes, ct);
+        await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
+        await _volumes.ReportIgnoredOptionsAsync(task, ct);
+        await _joins.JoinAsync(id, joins, ct);
+        return id;
+    }
+
+    /// <summary>Releases the subpaths of containers that someone else has removed.</summary>
+    /// <param name="listed">may lack a container that was created just now</param>
+    public async Task ReleaseLostSubpathsAsync(IEnumerable<string> listed, CancellationToken ct)
+    {
+        foreach (var id in Subpaths.ContainerIds.Except(listed, StringComparer.Ordinal))
+            if (await client.FindContainerAsync(id, ct) is null)
+                Subpaths.Release(id);
+    }
+
+    /// <summary>Engines have many ways to say that what a container shares has just gone.</summary>
+    private async Task<string> CreateSharingAsync(
+        RuntimeTask task, CreateContainerParameters body, IReadOnlyList<SharedContainer> sources, CancellationToken ct)
+    {
+        try
+        {
+            return await CreateAsync(task, body, ct);
+        }
+        catch (RuntimeException e) when (sources.Count > 0 && e.Status() is not null)
+        {
+            var now = await _sources.FindAsync(task.Shared, ct);
+            if (now.Select(source => source.Id).SequenceEqual(sources.Select(source => source.Id)))
+                throw;
+            throw new RuntimeException(RuntimeFailure.NotYet,
+                $"a container whose network or volumes this task shares was just replaced: {e.Message}", e);
+        }
+    }
+
+    private async Task<string> CreateAsync(RuntimeTask task, CreateContainerParameters body, CancellationToken ct)
+    {
+        try
+        {
+            return await CreateWithImageAsync(task, body, ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.Conflict)
+        {
+            return await AdoptAsync(task, e, ct);
+        }
+    }
+
+    private async Task<string> CreateWithImageAsync(
+        RuntimeTask task, CreateContainerParameters body, CancellationToken ct)
+    {
+        try
+        {
+            return await CreateNowAsync(body, ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            await _images.FetchAsync(task, ct);
+            return await CreateNowAsync(body, ct);
+        }
+    }
+
+    private async Task<string> CreateNowAsync(CreateContainerParameters body, CancellationToken ct)
+    {
+        var created = await client.AskAsync(
+            (docker, token) => docker.Containers.CreateContainerAsync(body, token), Patience, ct);
+        foreach (var warning in created.Warnings ?? [])
+            LogWarning(body.Name!, warning);
+        return created.ID;
+    }
+
+    /// <summary>
+    /// The name holds the task's id, so what has it is this very task's container, or none of ours. Where nothing has
+    /// it, something else than the name stood in the way.
+    /// </summary>
+    private async Task<string> AdoptAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
+    {
+        if (await client.FindContainerAsync(task.Name, ct) is not { } there)
+        {
+            await RequireVolumesAsync(task, conflict, ct);
+            throw new RuntimeException(
+                RuntimeFailure.Unavailable, $"container {task.Name} is being removed: {conflict.Message}");
+        }
+        if (ObservationReader.Read(there, cluster) is { } found && found.TaskId == task.TaskId)
+            return found.ContainerId;
+        throw new RuntimeException(
+            RuntimeFailure.Rejected,
+            $"the name {task.Name} is in use by a container that does not belong to this cluster (id {there.ID}): "
+            + "remove or rename that container");
+    }
+
+    /// <exception cref="RuntimeException">Rejected: a volume of that name is there, and is another driver's</exception>
+    private async Task RequireVolumesAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
+    {
+        var mounts = task.Container.Mounts.RemoveAll(mount => mount.Volume?.Driver is not { Name.Length: > 0 });
+        if (mounts.IsEmpty)
+            return;
+        var there = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
+        foreach (var (mount, volume) in mounts.Join(
+            there.Volumes ?? [], mount => mount.Source, volume => volume.Name, (mount, volume) => (mount, volume)))
+        {
+            var wanted = mount.Volume!.Driver!.Name;
+            if (volume.Driver != wanted && volume.Driver != wanted + PluginTag)
+                throw new RuntimeException(
+                    RuntimeFailure.Rejected,
+                    $"volume {volume.Name} already exists on this node with driver {volume.Driver}, not {wanted}: "
+                    + $"remove the volume or use another name ({conflict.Message})",
+                    conflict);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Information, "Docker engine warning for container {Name}: {Warning}")]
+    private partial void LogWarning(string name, string warning);
+}

@@ -1,0 +1,229 @@
+using Orchestrator.Core.Names;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// A task as the body of a create request (pure). Empty and 0 mean: as the image or the engine says.
+/// </summary>
+internal static class ContainerMapper
+{
+    /// <summary>From here on a container is created with all of its networks.</summary>
+    private static readonly Version ManyNetworksApi = new(1, 44);
+
+    private const string ResolverPath = "/etc/resolv.conf";
+    private const string GatewayWord = "gw@";
+    private const string ReversePathFilter = "net.ipv4.conf.all.rp_filter";
+
+    /// <exception cref="RuntimeException">Rejected: the engine is too old for what the task needs</exception>
+    public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api)
+    {
+        var spec = task.Container;
+        var body = new Engine.CreateContainerParameters
+        {
+            Name = task.Name,
+            Image = spec.Image,
+            Hostname = spec.Hostname,
+            User = spec.User,
+            WorkingDir = spec.Dir,
+            Entrypoint = OrNull(spec.Command),
+            Cmd = OrNull(spec.Args),
+            Env = OrNull(spec.Env),
+            Labels = ContainerLabels.For(task).ToDictionary(),
+            Tty = spec.Tty,
+            OpenStdin = spec.OpenStdin,
+            StopSignal = spec.StopSignal,
+            StopTimeout = spec.StopGracePeriod is { } grace ? TimeSpan.FromSeconds(WholeSeconds(grace)) : null,
+            Healthcheck = spec.Health is { } health ? Map(health) : null,
+            ExposedPorts = ExposedPorts([.. task.HostPorts, .. SharesNetwork(task) ? [] : task.OwnPorts]),
+            HostConfig = Host(task, api),
+        };
+        TaskDomain.AddTo(body, task);
+        return EngineSecurity.AddTo(body, task);
+    }
+
+    /// <summary>Adds the networks that the task joins.</summary>
+    /// <param name="names">what the engine calls them</param>
+    /// <returns>those that this engine takes only after the container's creation</returns>
+    public static Dictionary<string, Engine.EndpointSettings> Join(
+        Engine.CreateContainerParameters body,
+        ImmutableArray<RuntimeNetwork> networks,
+        ImmutableArray<string> names,
+        Version api)
+    {
+        var first = Endpoint(networks[0]);
+        var others = names.Zip(networks).Skip(1).ToDictionary(pair => pair.First, pair => Endpoint(pair.Second));
+        var endpoints = new Dictionary<string, Engine.EndpointSettings> { [names[0]] = first };
+        body.HostConfig!.NetworkMode = names[0];
+        body.NetworkingConfig = new Engine.NetworkingConfig { EndpointsConfig = endpoints };
+        if (others.Count == 0)
+            return others;
+        first.GwPriority = 1;
+        if (api < ManyNetworksApi)
+        {
+            body.Labels![LabelNames.Joins] = NetworkJoins.Write(others);
+            return others;
+        }
+        foreach (var (name, endpoint) in others)
+            endpoints[name] = endpoint;
+        return [];
+    }
+
+    private static Engine.EndpointSettings Endpoint(RuntimeNetwork network)
+    {
+        var options = network.DriverOptions;
+        if (network.Attachment.Length > 0)
+            options = options.SetItem(LabelNames.AttachOption, network.Attachment);
+        return new Engine.EndpointSettings
+        {
+            // On a network of our own driver, names are not the engine's: it would answer with one host's tasks only.
+            Aliases = OrNull(network.ForeignDriver.Length > 0 ? network.Aliases : []),
+            DriverOpts = options,
+        };
+    }
+
+    /// <summary>Adds what the container shares of others.</summary>
+    public static void Share(Engine.HostConfig host, IReadOnlyList<SharedContainer> sources)
+    {
+        foreach (var (dependency, container, mounts) in sources)
+        {
+            if (dependency.Network)
+                host.NetworkMode = $"container:{container}";
+            if (dependency.Volumes && (dependency.Network || !mounts.Any(IsResolver)))
+                host.VolumesFrom =
+                    [.. host.VolumesFrom ?? [], $"{container}:{(dependency.ReadOnly ? "ro" : "rw")}"];
+            else if (dependency.Volumes)
+                host.Binds = [.. host.Binds ?? [], .. Volumes(mounts, dependency.ReadOnly)];
+        }
+    }
+
+    /// <summary>Each by itself; not the file of name servers, which only the other's networks lead to.</summary>
+    private static IEnumerable<string> Volumes(IList<Engine.MountPoint> mounts, bool readOnly) =>
+        from mount in mounts
+        where !IsResolver(mount) && mount.Destination != ServiceAccountFolder.MountPoint
+            && mount.Type is "bind" or "volume"
+        let source = mount.Type == "volume" ? mount.Name : mount.Source
+        select $"{source}:{mount.Destination}:{(readOnly || !mount.RW ? "ro" : "rw")}";
+
+    private static bool IsResolver(Engine.MountPoint mount) => mount.Destination == ResolverPath;
+
+    /// <summary>It has the networks, ports and name servers of another one.</summary>
+    public static bool SharesNetwork(RuntimeTask task) => task.Shared.Any(source => source.Dependency.Network);
+
+    /// <summary>The engine counts grace in seconds; never shorten it.</summary>
+    public static int WholeSeconds(TimeSpan grace) =>
+        (int)Math.Clamp(Math.Ceiling(grace.TotalSeconds), 0, int.MaxValue);
+
+    private static Engine.HostConfig Host(RuntimeTask task, Version api)
+    {
+        var spec = task.Container;
+        var dns = task.ResolverFile.Length == 0 ? spec.Dns : GatewayDns(task);
+        return new Engine.HostConfig
+        {
+            Memory = task.Limits.MemoryBytes,
+            NanoCPUs = task.Limits.NanoCpus,
+            PidsLimit = task.Limits.Pids == 0 ? null : task.Limits.Pids,
+            OomScoreAdj = spec.OomScoreAdj,
+            Init = spec.Init,
+            ReadonlyRootfs = spec.ReadOnly,
+            CapAdd = OrNull(spec.CapabilityAdd),
+            CapDrop = OrNull(spec.CapabilityDrop),
+            GroupAdd = OrNull(spec.Groups),
+            NetworkMode = task.NodeNetwork,
+            Binds = OrNull(
+            [
+                .. Resolver(task), .. TaskFileMounts.Binds(task.Files),
+                .. spec.Mounts.Select(mount => EngineMountMapper.AsBind(mount, api)).OfType<string>(),
+            ]),
+            DNS = OrNull(dns?.Nameservers ?? []),
+            DNSSearch = OrNull(dns?.Search ?? []),
+            DNSOptions = OrNull(dns?.Options ?? []),
+            ExtraHosts = OrNull([.. spec.Hosts.SelectMany(HostEntries)]),
+            Sysctls = Sysctls(task),
+            Ulimits = [.. spec.Ulimits.Select(Map)],
+            Mounts =
+            [
+                .. spec.Mounts.Where(mount => EngineMountMapper.AsBind(mount, api) is null)
+                    .Select(mount => EngineMountMapper.Map(mount, api)),
+                .. TaskFileMounts.Mounts(task.Files),
+            ],
+            Devices = [.. task.Devices.Select(Map)],
+            PortBindings = PortBindings(task.HostPorts),
+            LogConfig = Map(task.LogDriver),
+        };
+    }
+
+    /// <summary>
+    /// A namespace inherits the host's strict reverse path filter, which drops published and hairpin traffic that
+    /// arrives on another interface than the one with the default route.
+    /// </summary>
+    private static ImmutableSortedDictionary<string, string> Sysctls(RuntimeTask task) =>
+        task.Networks.Length < 2 || SharesNetwork(task) || task.Container.Sysctls.ContainsKey(ReversePathFilter)
+            ? task.Container.Sysctls
+            : task.Container.Sysctls.Add(ReversePathFilter, "2");
+
+    /// <summary>
+    /// For queries that reach the engine's resolver. Every engine version queries an explicit server from within the
+    /// container. The option replaces the host's: with <c>ndots</c> the engine would not forward names without a dot.
+    /// </summary>
+    private static DnsConfig? GatewayDns(RuntimeTask task) => SharesNetwork(task) ? null : new DnsConfig
+    {
+        Nameservers =
+        [
+            .. task.Networks.SelectMany(network => network.Attachment.Split(' '))
+                .Where(word => word.StartsWith(GatewayWord, StringComparison.Ordinal))
+                .Select(word => word[GatewayWord.Length..]).Take(1),
+        ],
+        Options = ["edns0"],
+    };
+
+    /// <summary>
+    /// Mounted, it goes past the engine's own resolver. <c>z</c> lets containers read it where SELinux guards files. A
+    /// user's own file there stays.
+    /// </summary>
+    private static ImmutableArray<string> Resolver(RuntimeTask task) =>
+        task.ResolverFile.Length == 0 || task.Container.Mounts.Any(mount => mount.Target == ResolverPath)
+            ? []
+            : [$"{task.ResolverFile}:{ResolverPath}:ro,z"];
+
+    private static Engine.DeviceMapping Map(string path) =>
+        new() { PathOnHost = path, PathInContainer = path, CgroupPermissions = "rwm" };
+
+    private static Engine.HealthcheckConfig Map(HealthCheck health) => new()
+    {
+        Test = OrNull(health.Test),
+        Interval = health.Interval,
+        Timeout = health.Timeout,
+        StartPeriod = health.StartPeriod,
+        StartInterval = health.StartInterval,
+        Retries = health.Retries,
+    };
+
+    private static Engine.Ulimit Map(Ulimit limit) =>
+        new() { Name = limit.Name, Soft = limit.Soft, Hard = limit.Hard };
+
+    private static Engine.LogConfig Map(DriverConfig? driver) =>
+        new() { Type = driver?.Name ?? "", Config = driver?.Options ?? StringMap.Empty };
+
+    /// <summary>From a line of a hosts file (<c>ip name alias…</c>) to <c>name:ip</c>, once for each name.</summary>
+    private static IEnumerable<string> HostEntries(string line)
+    {
+        var words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        return words.Skip(1).Select(name => $"{name}:{words[0]}");
+    }
+
+    private static Dictionary<string, Engine.EmptyStruct> ExposedPorts(ImmutableArray<PortConfig> ports) =>
+        ports.Select(PortKey).Distinct().ToDictionary(key => key, _ => new Engine.EmptyStruct());
+
+    private static Dictionary<string, IList<Engine.PortBinding>> PortBindings(ImmutableArray<PortConfig> ports) =>
+        ports.GroupBy(PortKey)
+            .ToDictionary(group => group.Key, IList<Engine.PortBinding> (group) => [.. group.Select(Binding)]);
+
+    private static Engine.PortBinding Binding(PortConfig port) =>
+        new() { HostIP = port.HostIp, HostPort = port.Published == 0 ? "" : $"{port.Published}" };
+
+    private static string PortKey(PortConfig port) => $"{port.Target}/{PortNames.Name(port.Protocol)}";
+
+    /// <summary>An empty list would replace the image's; null is not sent.</summary>
+    private static IList<string>? OrNull(ImmutableArray<string> items) => items.IsDefaultOrEmpty ? null : [.. items];
+}

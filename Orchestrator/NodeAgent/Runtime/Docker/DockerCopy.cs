@@ -1,0 +1,123 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Tunnels;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>One copy from or to a container. The engine reads and writes the files.</summary>
+internal sealed class DockerCopy(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
+{
+    // Bits of Go's FileMode.
+    private const uint DirectoryBit = 1u << 31;
+    private const uint LinkBit = 1u << 27;
+    private const uint SpecialBits = (1u << 26) | (1u << 25) | (1u << 24);
+
+    public async Task<int> RunAsync(CopyStreamRequest request, CancellationToken ct)
+    {
+        await (request.IsUpload ? UploadAsync(request, ct) : DownloadAsync(request, ct));
+        return 0;
+    }
+
+    private async Task DownloadAsync(CopyStreamRequest request, CancellationToken ct)
+    {
+        var path = request.FollowsLink ? (await FollowAsync(request.Path, ct)).Path : request.Path;
+        await using var archive = await engine.OpenAsync(Route(path), ct);
+        await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready), ct);
+        var (buffer, end) = (new byte[TaskFrame.MaxPayloadBytes], new ArchiveEnd());
+        while (await archive.ReadAtLeastAsync(buffer, buffer.Length, false, ct) is var count and > 0)
+        {
+            end.Add(buffer.AsSpan(0, count));
+            await channel.SendAsync(new(TaskFrameKind.Data, buffer.AsMemory(0, count)), ct);
+        }
+        end.Require(); // the engine ends its response normally even if it fails halfway
+        await channel.SendAsync(TaskFrame.Of(TaskFrameKind.End), ct);
+    }
+
+    private async Task UploadAsync(CopyStreamRequest request, CancellationToken ct)
+    {
+        var (path, found) = await FollowAsync(request.Path, ct);
+        var plan = request.SourceName.Length == 0
+            ? CopyPlan.ForArchive(path, found)
+            : CopyPlan.For(request.SourceName, request.SourceIsDirectory, path, found);
+        using var exchange = await EngineExchange.SendAsync(
+            engine, HttpMethod.Put, $"{Route(plan.Directory)}&noOverwriteDirNonDir=true",
+            ["Content-Type: application/x-tar", "Transfer-Encoding: chunked"], "", ct);
+        await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready, plan.Name), ct);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var sending = SendChunksAsync(exchange.Stream, life.Token);
+        try
+        {
+            var response = exchange.ReadStatusAsync(life.Token);
+            // Any other failure of sending means that the engine has given up, and its response says why.
+            if (await Task.WhenAny(response, sending) == sending
+                && sending.Exception?.InnerException is TaskAccessException)
+                await sending;
+            var status = await response;
+            if (status == HttpStatusCode.NotFound)
+                throw CopyPlan.MissingDirectory(plan.Directory);
+            if (status != HttpStatusCode.OK)
+                throw await exchange.ReadRefusalAsync(status, ct);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>The last chunk is sent only after the client's end frame, so the engine notices truncation.</summary>
+    private async Task SendChunksAsync(NetworkStream body, CancellationToken ct)
+    {
+        var (separator, end) = ("", new ArchiveEnd());
+        while (await channel.ReceiveAsync(ct) is { Kind: TaskFrameKind.Data, Payload: var data })
+        {
+            if (data.IsEmpty)
+                continue;
+            end.Add(data.Span);
+            await body.WriteAsync(Encoding.ASCII.GetBytes($"{separator}{data.Length:x}\r\n"), ct);
+            await body.WriteAsync(data, ct);
+            separator = "\r\n";
+        }
+        end.Require(); // the engine accepts an archive that is cut between two entries
+        await body.WriteAsync(Encoding.ASCII.GetBytes($"{separator}0\r\n\r\n"), ct);
+    }
+
+    /// <summary>The engine resolves a link completely, within the container's root.</summary>
+    private async Task<(string Path, PathKind Kind)> FollowAsync(string path, CancellationToken ct)
+    {
+        var (kind, target) = await StatAsync(path, ct);
+        return kind == PathKind.Link ? (target, (await StatAsync(target, ct)).Kind) : (path, kind);
+    }
+
+    private async Task<(PathKind Kind, string LinkTarget)> StatAsync(string path, CancellationToken ct)
+    {
+        using var exchange = await EngineExchange.SendAsync(engine, HttpMethod.Head, Route(path), [], "", ct);
+        var status = await exchange.ReadStatusSoonAsync(time, ct);
+        if (status == HttpStatusCode.NotFound)
+            return (PathKind.Missing, "");
+        if (status != HttpStatusCode.OK)
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"the Docker engine cannot examine {path} (status {(int)status}): is a part of it not a directory?");
+        try
+        {
+            var encoded = exchange.Header("X-Docker-Container-Path-Stat") ?? "";
+            using var stat = JsonDocument.Parse(Convert.FromBase64String(encoded));
+            var mode = stat.RootElement.GetProperty("mode").GetUInt32();
+            var kind = (mode & LinkBit) != 0 ? PathKind.Link
+                : (mode & DirectoryBit) != 0 ? PathKind.Directory
+                : (mode & SpecialBits) != 0 ? PathKind.Special
+                : PathKind.File;
+            return (kind, stat.RootElement.GetProperty("linkTarget").GetString() ?? "");
+        }
+        catch (Exception e) when (e is FormatException or JsonException or KeyNotFoundException
+            or InvalidOperationException)
+        {
+            throw EngineFailures.NotUnderstood(engine.Endpoint, e);
+        }
+    }
+
+    private string Route(string path) => $"containers/{containerId}/archive?path={Uri.EscapeDataString(path)}";
+}

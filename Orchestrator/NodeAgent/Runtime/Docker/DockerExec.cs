@@ -1,0 +1,226 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.Core.Primitives.Tunnels;
+using Orchestrator.NodeAgent.Runtime.TaskAccess;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// One command of a client in a container. The engine can neither signal a command nor end it when its client leaves,
+/// so the daemon does both by process id.
+/// </summary>
+internal sealed class DockerExec(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
+{
+    /// <summary>The engine cannot turn detaching off, and holds back the first key until the next one.</summary>
+    private const string DetachKeys = "ctrl-^,ctrl-@,ctrl-_,ctrl-],q,ctrl-@,z,ctrl-_";
+
+    /// <summary>The engine and the pipes before it hold about 1.5 MB.</summary>
+    private const int MaxBytesAhead = 8 << 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>How long a command may outlive the output of its terminal.</summary>
+    private static readonly TimeSpan TerminalGrace = TimeSpan.FromSeconds(3);
+
+    private string _id = "";
+    private CommandProcess? _process;
+    private bool _hasStarted;
+    private bool _hasExited;
+
+    /// <returns>the command's exit code</returns>
+    public async Task<int> RunAsync(ExecStreamRequest request, CancellationToken ct)
+    {
+        var parameters = new Engine.ContainerExecCreateParameters
+        {
+            Cmd = [.. request.Command], Env = [.. request.Env], WorkingDir = request.WorkingDir, User = request.User,
+            TTY = request.Tty, AttachStdin = request.Stdin, AttachStdout = true, AttachStderr = true,
+            DetachKeys = DetachKeys,
+        };
+        _id = (await engine.AskAsync(
+            (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, parameters, token), ct)).ID;
+        var body = request.Tty ? $$"""{"Tty":true,"ConsoleSize":[{{request.Rows}},{{request.Columns}}]}""" : "{}";
+        using var exchange = await EngineExchange.SendAsync(
+            engine, HttpMethod.Post, $"exec/{_id}/start",
+            ["Connection: Upgrade", "Upgrade: tcp", "Content-Type: application/json", $"Content-Length: {body.Length}"],
+            body, ct);
+        try
+        {
+            if (await exchange.ReadStatusSoonAsync(time, ct) is var status and not HttpStatusCode.SwitchingProtocols)
+                throw await exchange.ReadRefusalAsync(status, ct);
+            await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready), ct);
+            return await RelayAsync(exchange.Stream, request, ct);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            if (await FindProcessAsync(CancellationToken.None) is { } process)
+                await process.EndAsync(time);
+            throw;
+        }
+    }
+
+    private async Task<int> RelayAsync(NetworkStream stream, ExecStreamRequest request, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var others = Task.WhenAll(SendInputAsync(stream, request, life.Token), ControlAsync(request, life.Token));
+        try
+        {
+            await SendOutputAsync(new ExecOutput(stream, request.Tty), ct);
+            return await ExitCodeAsync(request.Tty, ct);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await others.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task SendOutputAsync(ExecOutput output, CancellationToken ct)
+    {
+        var checkedAt = time.GetTimestamp();
+        while (await output.ReadAsync(ct) is { } frame)
+        {
+            var sending = channel.SendAsync(frame, ct).AsTask();
+            while (!sending.IsCompleted)
+            {
+                await sending.WaitAsync(PollInterval, time, CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (time.GetElapsedTime(checkedAt) < PollInterval * 2)
+                    continue;
+                // The engine discards the output that is still unread 2 s after the command has exited.
+                if (!_hasExited)
+                    _hasExited = _process is null ? await AskHasExitedAsync(output, ct) : !_process.IsRunning;
+                if (_hasExited)
+                    await output.ReadAheadAsync(MaxBytesAhead, ct);
+                checkedAt = time.GetTimestamp();
+            }
+            await sending;
+        }
+    }
+
+    /// <summary>
+    /// The engine may not answer while it waits for the output of an exited command to be read, so a late answer starts
+    /// the read-ahead too. Half of the limit stays free in case the engine was only slow.
+    /// </summary>
+    private async Task<bool> AskHasExitedAsync(ExecOutput output, CancellationToken ct)
+    {
+        using var question = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var reading = ReadAheadLaterAsync(question.Token);
+        try
+        {
+            return await InspectAsync(ct) is { Running: false } seen && HasStarted(seen);
+        }
+        catch (RuntimeException)
+        {
+            return false; // if the engine is gone, the output ends too
+        }
+        finally
+        {
+            await question.CancelAsync();
+            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task ReadAheadLaterAsync(CancellationToken token)
+        {
+            await Task.Delay(PollInterval * 4, time, token);
+            await output.ReadAheadAsync(MaxBytesAhead / 2, token);
+        }
+    }
+
+    private async Task SendInputAsync(NetworkStream stream, ExecStreamRequest request, CancellationToken ct)
+    {
+        if (!request.Stdin)
+            return;
+        while (await channel.ReceiveAsync(ct) is { Kind: TaskFrameKind.Data } frame)
+            await stream.WriteAsync(frame.Payload, ct);
+        // With a terminal, the engine would take the end of input for a detach and close the output too.
+        if (!request.Tty)
+            stream.Socket.Shutdown(SocketShutdown.Send);
+    }
+
+    private async Task ControlAsync(ExecStreamRequest request, CancellationToken ct)
+    {
+        // The oldest supported engine ignores the size in the start request.
+        if (request.Tty && await engine.NegotiateAsync(ct) == EngineClient.OldestApi)
+            await ResizeAsync(request.Columns, request.Rows, ct);
+        // Sending the output needs the process too. The delay spares short commands this request.
+        await Task.WhenAny(channel.Controls.WaitToReadAsync(ct).AsTask(), Task.Delay(PollInterval * 4, time, ct));
+        await FindProcessAsync(ct);
+        await foreach (var frame in channel.Controls.ReadAllAsync(ct))
+        {
+            if (frame.Kind == TaskFrameKind.Signal)
+                (await FindProcessAsync(ct))?.Signal(frame.Number);
+            else if (request.Tty)
+                await ResizeAsync(frame.Size.Columns, frame.Size.Rows, ct);
+        }
+    }
+
+    private async Task ResizeAsync(int columns, int rows, CancellationToken ct)
+    {
+        var size = new Engine.ContainerResizeParameters { Width = columns, Height = rows };
+        try
+        {
+            await engine.AskAsync((docker, token) => docker.Exec.ResizeExecTtyAsync(_id, size, token), ct);
+        }
+        catch (RuntimeException)
+        {
+            // The command has just exited.
+        }
+    }
+
+    /// <summary>The engine accepts the stream before it starts the command, so this may have to wait.</summary>
+    /// <returns>null when the command is not running, or its process is not visible</returns>
+    private async Task<CommandProcess?> FindProcessAsync(CancellationToken ct)
+    {
+        try
+        {
+            var start = time.GetTimestamp();
+            while (!_hasStarted && time.GetElapsedTime(start) < engine.AnswerTimeout)
+            {
+                var seen = await InspectAsync(ct);
+                if (DockerTaskAccess.ProcessOf(containerId, (int)seen.Pid) is { } leader)
+                    _process = new CommandProcess(leader);
+                if (HasStarted(seen))
+                    _hasStarted = true;
+                else
+                    await Task.Delay(PollInterval, time, ct);
+            }
+        }
+        catch (RuntimeException)
+        {
+            // The container or the engine is gone.
+        }
+        return _process;
+    }
+
+    /// <summary>The end of the output does not prove that the command has exited.</summary>
+    private async Task<int> ExitCodeAsync(bool isTerminal, CancellationToken ct)
+    {
+        Engine.ContainerExecInspectResponse seen;
+        for (var start = time.GetTimestamp(); (seen = await InspectAsync(ct)).Running;)
+        {
+            // The engine has detached the terminal, so no key can end the command any more.
+            if (isTerminal && time.GetElapsedTime(start) > TerminalGrace)
+            {
+                if (await FindProcessAsync(ct) is { IsRunning: true } process)
+                    await process.EndAsync(time);
+                if (time.GetElapsedTime(start) > TerminalGrace + engine.AnswerTimeout)
+                    throw new RuntimeException(
+                        RuntimeFailure.Rejected, "the Docker engine closed the terminal, but the command still runs");
+            }
+            await Task.Delay(PollInterval, time, ct);
+        }
+        // Some engines report a detach as an exit with code 126, and leave the command running.
+        if (isTerminal && HasStarted(seen) && await FindProcessAsync(ct) is { IsRunning: true } detached)
+            await detached.EndAsync(time);
+        return HasStarted(seen) && (int?)seen.ExitCode is { } code
+            ? code
+            : throw new RuntimeException(RuntimeFailure.Rejected, "the Docker engine did not start the command");
+    }
+
+    /// <summary>A command that could not be started has an exit code but no process.</summary>
+    private static bool HasStarted(Engine.ContainerExecInspectResponse seen) => seen.Pid > 0 || seen.ExitCode > 0;
+
+    private Task<Engine.ContainerExecInspectResponse> InspectAsync(CancellationToken ct) =>
+        engine.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(_id, token), ct);
+}

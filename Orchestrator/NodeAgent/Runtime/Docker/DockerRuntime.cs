@@ -1,0 +1,387 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using Docker.DotNet;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Names;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Tasks as containers of a Docker engine. Creating and starting one costs one call each when its image is there.
+/// A container without this cluster's label does not exist for it, whatever id a caller names.
+/// </summary>
+/// <param name="client">disposed with the runtime</param>
+/// <param name="images">null: images are neither tracked nor pushed</param>
+public sealed class DockerRuntime(
+    EngineClient client, ClusterId cluster, TimeProvider time, ILogger log, ImageStore? images = null)
+    : IContainerRuntime, IEngineRuntime, IVolumeRuntime, IImageRuntime
+{
+    internal const string KindName = "docker";
+
+    /// <summary>How many containers are looked at side by side.</summary>
+    private const int InspectsAtOnce = 8;
+
+    /// <summary>Leaves time for the ping, within what callers wait for a description.</summary>
+    private static readonly TimeSpan DescribePatience = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan ImagesPatience = TimeSpan.FromSeconds(1);
+
+    /// <summary>An engine waits 15 s for an unreachable volume plugin; the rest of a description must not.</summary>
+    private static readonly TimeSpan VolumesTimeout = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan ImagesInterval = TimeSpan.FromMinutes(5);
+
+    /// <summary>Beyond a quick call: starting and removing run hooks, and wait for disks and cgroups.</summary>
+    private static readonly TimeSpan ChangePatience = TimeSpan.FromSeconds(50);
+
+    private readonly ContainerCreator _creator = new(client, cluster, time, log, images);
+    private readonly PodCreator _pods = new(client);
+    private readonly NetworkJoins _joins = new(client);
+    private readonly EventWatcher _events = new(client, cluster, time, log);
+    private readonly ContainerLogReader _logs = new(client);
+    private readonly ContainerCommands _commands = new(client, time);
+    private readonly OwnedContainers _owned = new();
+    private readonly ContainerProcesses _processes = new();
+    private readonly EngineShutdown _shutdown = new(client, time);
+    private readonly EngineVolumes _volumes = new(client, cluster);
+    private long _hostMemory;
+    private NodeDescription? _described;
+    private long? _imagesRead;
+    private ImmutableArray<string> _images = [];
+    private ImmutableArray<EngineVolume> _inventory = [];
+    private ImmutableArray<string> _managedDrivers = [];
+
+    public string Kind => KindName;
+
+    public EngineClient Client => client;
+
+    public IImageStore? Images => images;
+
+    public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
+
+    /// <summary>
+    /// An engine that looks up the name of an unreachable registry keeps this question waiting for as long, but does
+    /// all the rest: where it still answers a ping, it is as it was.
+    /// </summary>
+    public async Task<NodeDescription> DescribeAsync(CancellationToken ct)
+    {
+        if (_described is not { } known)
+            return _described = await LookAsync(ct);
+        using var patience = new CancellationTokenSource(DescribePatience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        try
+        {
+            return _described = await LookAsync(either.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            await client.AskAsync((docker, token) => docker.System.PingAsync(token), ct);
+            return known;
+        }
+    }
+
+    public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
+    {
+        Invariant.Require(task.ClusterId == cluster, "a runtime makes containers of its own cluster only");
+        var id = await (task.Pod is { } role
+            ? _pods.CreateAsync(_creator, task, role, ct)
+            : _creator.CreateAsync(task, ct));
+        _owned.AddComplete(id);
+        return id;
+    }
+
+    public Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);
+
+    public async Task StartAsync(string containerId, CancellationToken ct)
+    {
+        if (!_owned.IsComplete(containerId))
+        {
+            var unknown = await FindAsync(containerId, ct) ?? throw Missing(containerId);
+            await _joins.CompleteAsync(unknown, ct);
+            _owned.AddComplete(containerId);
+        }
+        _creator.Subpaths.Prepare(containerId);
+        try
+        {
+            await StartNowAsync(containerId, ct);
+        }
+        catch (RuntimeException e) when (e.Failure != RuntimeFailure.Unavailable)
+        {
+            var there = await FindAsync(containerId, ct);
+            if (there is null or { State.Status: "removing" or "dead" })
+                throw Missing(containerId);
+            if (!await new StartRefusals(client, _creator.Networks).MendAsync(there, e, ct))
+                throw;
+            await StartNowAsync(containerId, ct);
+        }
+    }
+
+    public async Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct)
+    {
+        if (!await IsOwnedAsync(containerId, ct))
+            return;
+        var seconds = ContainerMapper.WholeSeconds(grace);
+        var stop = new Engine.ContainerStopParameters { WaitBeforeKillSeconds = (uint)seconds };
+        // The package leaves out a 0, and the engine would wait as long as the container says.
+        await EndAsync(
+            (docker, token) => seconds == 0
+                ? KillAsync(docker, containerId, token)
+                : docker.Containers.StopContainerAsync(containerId, stop, token),
+            ChangePatience + TimeSpan.FromSeconds(seconds),
+            ct);
+    }
+
+    public async Task RemoveAsync(string containerId, CancellationToken ct)
+    {
+        if (!await IsOwnedAsync(containerId, ct))
+            return;
+        var whole = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = true };
+        await EndAsync(
+            (docker, token) => docker.Containers.RemoveContainerAsync(containerId, whole, token), ChangePatience, ct);
+        _owned.Remove(containerId);
+        _creator.Subpaths.Release(containerId);
+        await _creator.Networks.ReleaseAsync(ct);
+    }
+
+    public async Task<CommandEnd> ExecuteAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
+    {
+        await RequireOwnedAsync(containerId, ct);
+        return await _commands.RunAsync(containerId, command, limit, ct);
+    }
+
+    public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
+        await FindAsync(containerId, ct) is { } found ? ObservationReader.Read(found, cluster) : null;
+
+    /// <remarks>
+    /// One call, which the engine answers from memory even when a container of it is stuck; those that do not run are
+    /// then looked at, for the exit code. Process id and times of a running one are not told: inspect it for them.
+    /// </remarks>
+    public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)
+    {
+        var containers = await client.ListContainersAsync(cluster, ct);
+        var listed = containers.Select(summary => ObservationReader.Read(summary, cluster))
+            .OfType<ContainerObservation>().ToArray();
+        _owned.Replace(listed.Select(container => container.ContainerId));
+        await _creator.ReleaseLostSubpathsAsync(containers.Select(container => container.ID), ct);
+        await Parallel.ForAsync(
+            0, listed.Length, new ParallelOptions { MaxDegreeOfParallelism = InspectsAtOnce, CancellationToken = ct },
+            async (i, token) =>
+            {
+                if (listed[i].State != ContainerState.Running)
+                    listed[i] = await InspectAsync(listed[i].ContainerId, token) ?? Gone(listed[i]);
+            });
+        return [.. listed.Where(container => container.ContainerId.Length > 0)];
+    }
+
+    public async Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct)
+    {
+        var query = new Engine.ContainersListParameters
+        {
+            All = true, Filters = Filters.Of(("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task}"])),
+        };
+        var listed = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        // Oldest first: a copy is newer than its original.
+        var found = await Task.WhenAll(listed.Reverse().Select(container => InspectAsync(container.ID, ct)));
+        return [.. found.OfType<ContainerObservation>().Where(container => container.TaskId == task)];
+    }
+
+    /// <summary>A daemon that systemd confines has a mount namespace of its own, whose mounts no engine sees.</summary>
+    /// <returns>the engine's as a path; null if it is the daemon's, or the engine's process is not visible</returns>
+    public async Task<string?> FindMountNamespaceAsync(CancellationToken ct)
+    {
+        const int SocketLevel = 1, PeerCredentials = 17;
+        var credentials = new byte[3 * sizeof(int)];
+        await using (var connection = await client.ConnectAsync(ct))
+            connection.Socket.GetRawSocketOption(SocketLevel, PeerCredentials, credentials);
+        var path = $"/proc/{BitConverter.ToInt32(credentials)}/ns/mnt";
+        return new FileInfo(path).LinkTarget is { } space && space != new FileInfo("/proc/self/ns/mnt").LinkTarget
+            ? path
+            : null;
+    }
+
+    public IReadOnlySet<string> FindDead(IEnumerable<string> containerIds) => _processes.FindDead(containerIds);
+
+    public Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct) =>
+        _shutdown.HasEndedAsync(ended, ct);
+
+    public IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct) => _events.WatchAsync(ct);
+
+    public async IAsyncEnumerable<LogLine> LogsAsync(
+        ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
+    {
+        await RequireOwnedAsync(container.ContainerId, ct);
+        await foreach (var line in _logs.ReadAsync(container, options, ct))
+            yield return line;
+    }
+
+    public async Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
+    {
+        await RequireOwnedAsync(containerId, ct);
+        var once = new Engine.ContainerStatsParameters { Stream = false, OneShot = true };
+        var reading = new Engine.ContainerStatsResponse();
+        var heard = new Listener<Engine.ContainerStatsResponse>(said => reading = said);
+        await client.AskAsync(
+            (docker, token) => docker.Containers.GetContainerStatsAsync(containerId, once, heard, token), ct);
+        if (_hostMemory == 0)
+            await InfoAsync(ct);
+        return StatsReader.Read(reading, _hostMemory);
+    }
+
+    public Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) =>
+        _creator.Networks.KeepAsync(networks, ct);
+
+    public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
+        _creator.Networks.FindAsync(engineId, ct);
+
+    public Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.RemoveAsync(volume, RemoveAsync, ct);
+
+    public Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.LocateAsync(volume, ct);
+
+    public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.CreateAsync(volume, ct);
+
+    public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.FindUserAsync(volume, ct);
+
+    public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
+
+    public ValueTask DisposeAsync()
+    {
+        client.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private async Task<NodeDescription> LookAsync(CancellationToken ct)
+    {
+        await ReadVolumesAsync(ct);
+        var description = InfoReader.Read(await InfoAsync(ct));
+        return description with
+        {
+            Images = await ImagesAsync(ct),
+            Plugins = [.. description.Plugins.Union(_managedDrivers).Order(StringComparer.Ordinal)],
+            Volumes = _inventory.IsEmpty ? null : new VolumeInventory { Volumes = _inventory },
+        };
+    }
+
+    private async Task ReadVolumesAsync(CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(VolumesTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            _inventory = await _volumes.ListAsync(either.Token);
+            _managedDrivers = await _volumes.ListManagedDriversAsync(either.Token);
+        }
+        catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)
+        {
+            // The previous lists stay: tasks can run without them.
+        }
+    }
+
+    /// <summary>
+    /// Seldom asked for: every change of them is a change of the node for all managers. An engine that cannot tell
+    /// them now may still run tasks.
+    /// </summary>
+    private async Task<ImmutableArray<string>> ImagesAsync(CancellationToken ct)
+    {
+        if (_imagesRead is { } read && time.GetElapsedTime(read) < ImagesInterval)
+            return _images;
+        _imagesRead = time.GetTimestamp();
+        try
+        {
+            _images = ImageReader.Read(await (images?.ReconcileAsync(ListImagesAsync, ct) ?? ListImagesAsync(ct)));
+        }
+        catch (RuntimeException)
+        {
+            // As they were.
+        }
+        return _images;
+    }
+
+    private Task<IList<Engine.ImagesListResponse>> ListImagesAsync(CancellationToken ct) =>
+        client.AskAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesPatience, ct);
+
+    private async Task<Engine.SystemInfoResponse> InfoAsync(CancellationToken ct)
+    {
+        var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        _hostMemory = info.MemTotal;
+        _shutdown.NoteLiveRestore(info.LiveRestoreEnabled);
+        images?.NoteEngine(info);
+        return info;
+    }
+
+    /// <returns>null when there is no such container of this cluster</returns>
+    private async Task<Engine.ContainerInspectResponse?> FindAsync(string containerId, CancellationToken ct)
+    {
+        if (await client.FindContainerAsync(containerId, ct) is not { } details
+            || ObservationReader.Read(details, cluster) is not { } found)
+            return null;
+        _owned.Add(found.ContainerId);
+        _processes.Calibrate(found);
+        return details;
+    }
+
+    private async Task StartNowAsync(string containerId, CancellationToken ct)
+    {
+        try
+        {
+            await client.AskAsync(
+                (docker, token) => docker.Containers.StartContainerAsync(containerId, null, token), ChangePatience, ct);
+        }
+        catch (RuntimeException e) when (e.Failure == RuntimeFailure.NotFound)
+        {
+            // Not always the container: a network of it, or a driver.
+            throw new RuntimeException(RuntimeFailure.NotYet, e.Message, e.InnerException);
+        }
+    }
+
+    private static async Task KillAsync(IDockerClient docker, string containerId, CancellationToken ct)
+    {
+        try
+        {
+            await docker.Containers.KillContainerAsync(containerId, new(), ct);
+        }
+        catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Conflict)
+        {
+            // It does not run.
+        }
+    }
+
+    /// <summary>
+    /// Stops or removes: done when there is nothing, and anything else than done is worth another attempt.
+    /// </summary>
+    private async Task EndAsync(
+        Func<IDockerClient, CancellationToken, Task> end, TimeSpan patience, CancellationToken ct)
+    {
+        try
+        {
+            await client.AskAsync(end, patience, ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            // There is nothing.
+        }
+        catch (RuntimeException e) when (e.Status() is not null)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable, e.Message, e);
+        }
+    }
+
+    private async Task RequireOwnedAsync(string containerId, CancellationToken ct)
+    {
+        if (!await IsOwnedAsync(containerId, ct))
+            throw Missing(containerId);
+    }
+
+    private static RuntimeException Missing(string containerId) =>
+        new(RuntimeFailure.NotFound, $"No such container in this cluster: '{containerId}'");
+
+    private async Task<bool> IsOwnedAsync(string containerId, CancellationToken ct) =>
+        _owned.Contains(containerId) || await InspectAsync(containerId, ct) is not null;
+
+    private static ContainerObservation Gone(ContainerObservation container) => container with { ContainerId = "" };
+}

@@ -1,0 +1,98 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using Docker.DotNet;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Turns what an engine says, or that it says nothing, into failures a task and a user can do something with.
+/// </summary>
+internal static class EngineFailures
+{
+    private const int MaxMessageChars = 2000;
+
+    /// <summary>
+    /// Signs of an engine that has lost its containerd (its socket, gRPC's name for it) or is going down, and of a
+    /// network driver that is just being started (its socket), or says itself that it will pass: not the task's fault.
+    /// </summary>
+    private static readonly ImmutableArray<string> Transient =
+    [
+        "containerd.sock", "code = Unavailable", ": unavailable", "transport is closing", "is shutting down",
+        "plugins/swarmnet.sock", "swarmnet: try again",
+    ];
+
+    /// <summary>With what status the engine refused; null: it did not answer.</summary>
+    public static HttpStatusCode? Status(this RuntimeException failure) =>
+        (failure.InnerException as DockerApiException)?.StatusCode;
+
+    public static RuntimeException Refused(DockerApiException refusal)
+    {
+        var message = MessageOf(refusal);
+        return new RuntimeException(Classify(refusal, message), message, refusal);
+    }
+
+    public static RuntimeException Silent(string endpoint, TimeSpan waited) => new(
+        RuntimeFailure.Unavailable,
+        $"the Docker engine at {endpoint} did not respond within {waited.TotalSeconds:0.#} s: it is "
+        + "hung or overloaded");
+
+    public static RuntimeException NotUnderstood(string endpoint, Exception? e) => new(
+        RuntimeFailure.Unavailable,
+        $"cannot parse the response of the Docker engine at {endpoint}: {e?.Message ?? "it is empty"}", e);
+
+    public static RuntimeException Unreachable(string endpoint, Exception e) =>
+        new(RuntimeFailure.Unavailable, Reason(endpoint, e), e);
+
+    private static string Reason(string endpoint, Exception e) => FindSocketError(e) switch
+    {
+        SocketError.AccessDenied =>
+            $"permission denied for the Docker engine's socket {endpoint}: run as root or join the socket's group",
+        SocketError.ConnectionRefused => $"no Docker engine is listening at {endpoint}: it is stopped or starting",
+        SocketError.AddressNotAvailable => $"there is no Docker engine at {endpoint}: the socket does not exist",
+        _ => $"the connection to the Docker engine at {endpoint} failed: {e.GetBaseException().Message}",
+    };
+
+    private static SocketError? FindSocketError(Exception? e)
+    {
+        for (; e is not null; e = e.InnerException)
+            if (e is SocketException socket)
+                return socket.SocketErrorCode;
+        return null;
+    }
+
+    private static RuntimeFailure Classify(DockerApiException refusal, string message) => refusal switch
+    {
+        DockerContainerNotFoundException => RuntimeFailure.NotFound,
+        { StatusCode: HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests } =>
+            RuntimeFailure.Unavailable,
+        { StatusCode: >= HttpStatusCode.InternalServerError } when Transient.Any(sign => Has(message, sign)) =>
+            RuntimeFailure.Unavailable,
+        _ => RuntimeFailure.Rejected,
+    };
+
+    /// <summary>The engine's own words for a refusal.</summary>
+    private static string MessageOf(DockerApiException refusal)
+    {
+        var text = (ParsedMessage(refusal.ResponseBody ?? "") ?? refusal.ResponseBody ?? "").Trim();
+        return text.Length == 0
+            ? $"the Docker engine responded with status {(int)refusal.StatusCode} and no error message"
+            : text[..Math.Min(text.Length, MaxMessageChars)];
+    }
+
+    /// <returns>null: old engines and proxies answer in plain text</returns>
+    private static string? ParsedMessage(string body)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(body);
+            return json.RootElement.GetProperty("message").GetString();
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    private static bool Has(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
+}

@@ -1,0 +1,12 @@
+using System.Text.Json.Serialization;
+using Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>What the package leaves to its user to read or write.</summary>
+[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(Message))]
+[JsonSerializable(typeof(ManagedPlugin[]))]
+[JsonSerializable(typeof(Dictionary<string, IDictionary<string, bool>>))]
+[JsonSerializable(typeof(Dictionary<string, EndpointSettings>))]
+internal sealed partial class EngineJson : JsonSerializerContext;

@@ -1,0 +1,119 @@
+using System.Net;
+using Orchestrator.Core.Names;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>Applies a task's security context and restrictions on a Docker engine.</summary>
+internal static class EngineSecurity
+{
+    /// <summary>Pure.</summary>
+    public static Engine.CreateContainerParameters AddTo(Engine.CreateContainerParameters body, RuntimeTask task)
+    {
+        var (host, privileges) = (body.HostConfig!, task.Privileges);
+        host.SecurityOpt = Options(task).ToList() is { Count: > 0 } options ? options : null;
+        host.Privileged = privileges.Privileged;
+        if (task.Pod is { } role)
+            host.IpcMode = role.IsPause ? "shareable" : $"container:{role.PauseId}";
+        if (task.Pod is { SharesPid: true })
+            host.PidMode = host.IpcMode;
+        if (privileges.HostPid)
+            host.PidMode = "host";
+        foreach (var (source, target, permissions) in privileges.Devices)
+            host.Devices!.Add(new() { PathOnHost = source, PathInContainer = target, CgroupPermissions = permissions });
+        // Only a bind can relabel a directory for SELinux, and may have a source that does not exist yet.
+        foreach (var scratch in task.Scratch)
+            host.Binds =
+                [.. host.Binds ?? [], $"{scratch.Source}:{scratch.Target}:{(scratch.ReadOnly ? "ro" : "rw")},z"];
+        if (privileges.ServiceAccount is { } account)
+        {
+            host.Binds = [.. host.Binds ?? [], $"{account.FilesPath}:{ServiceAccountFolder.MountPoint}:ro,z"];
+            var own = task.Container.Env.Select(NameOf).ToHashSet(StringComparer.Ordinal);
+            body.Env =
+            [
+                .. account.Variables(ServiceAccountFolder.MountPoint).Where(entry => !own.Contains(NameOf(entry))),
+                .. task.Container.Env,
+            ];
+        }
+
+        // A container inherits the labels of its image, and this one would attach it to any network of the engine.
+        if (privileges.Restrictions != HostRestrictions.None)
+            body.Labels![LabelNames.Joins] = "{}";
+        return body;
+    }
+
+    /// <summary>An engine mounts an existing volume with the options that it was created with.</summary>
+    /// <exception cref="RuntimeException">Rejected: such a volume would give a restricted task host access</exception>
+    public static async Task RequirePlainVolumesAsync(
+        EngineClient client, RuntimeTask task, IReadOnlyList<SharedContainer> sources, CancellationToken ct)
+    {
+        if (!task.Privileges.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
+            return;
+        foreach (var mount in task.Container.Mounts.Where(one => one is { Type: MountType.Volume, Source.Length: > 0 }))
+            // Templates are expanded only here, after the API has validated the name.
+            if (mount.Source.Contains('/', StringComparison.Ordinal) || !await IsPlainAsync(client, mount.Source, ct))
+                throw new RuntimeException(RuntimeFailure.Rejected,
+                    $"volume {mount.Source} on this node is a path, a device or a plugin's volume, and the service's "
+                    + "author lacks the permission \"use host-mount\": use another volume name");
+        foreach (var (dependency, _, mounts) in sources.Where(source => source.Dependency.Volumes))
+            foreach (var mount in mounts.Where(one => one.Type == "volume"))
+                if (mount.Name is not { } name || !await IsPlainAsync(client, name, ct))
+                    throw new RuntimeException(RuntimeFailure.Rejected,
+                        $"volume {mount.Name} of {dependency.Service} is a path, a device or a plugin's volume, and "
+                        + "this service's author lacks the permission \"use host-mount\": remove --volumes-from");
+    }
+
+    /// <summary>Adds a notice to the task if the engine ignores its AppArmor or SELinux settings.</summary>
+    public static async Task ReportIgnoredProfilesAsync(EngineClient client, RuntimeTask task, CancellationToken ct)
+    {
+        var profiles = task.Container.Profiles;
+        var appArmor = task.Privileges.AppArmorProfile.Length > 0 || profiles?.AppArmor == AppArmorMode.Default;
+        var seLinux = profiles?.SeLinux is { Disable: false };
+        if (!appArmor && !seLinux)
+            return;
+        var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        var ignored = string.Join(" and ", Missing(appArmor, "AppArmor").Concat(Missing(seLinux, "SELinux")));
+        if (ignored.Length > 0)
+            task.Notify($"the {ignored} settings have no effect: the engine on this node does not support them");
+
+        IEnumerable<string> Missing(bool isUsed, string module) => isUsed && !(info.SecurityOptions ?? []).Any(
+            option => option.StartsWith($"name={module}", StringComparison.OrdinalIgnoreCase)) ? [module] : [];
+    }
+
+    private static async Task<bool> IsPlainAsync(EngineClient client, string name, CancellationToken ct)
+    {
+        try
+        {
+            var volume = await client.AskAsync(
+                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct);
+            return volume is { Driver: "local", Options: null or { Count: 0 } };
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            return true;
+        }
+    }
+
+    private static string NameOf(string variable) => variable.Split('=', 2)[0];
+
+    private static IEnumerable<string> Options(RuntimeTask task)
+    {
+        var profiles = task.Container.Profiles;
+        if (task.Container.NoNewPrivileges)
+            yield return "no-new-privileges";
+        if (profiles?.Seccomp is SeccompMode.Unconfined or SeccompMode.Custom)
+            yield return $"seccomp={(profiles.Seccomp == SeccompMode.Custom ? profiles.SeccompProfile : "unconfined")}";
+        if (profiles?.AppArmor == AppArmorMode.Disabled)
+            yield return "apparmor=unconfined";
+        if (task.Privileges.AppArmorProfile.Length > 0)
+            yield return $"apparmor={task.Privileges.AppArmorProfile}";
+        if (profiles?.SeLinux is not { } label)
+            yield break;
+        if (label.Disable)
+            yield return "label=disable";
+        (string Name, string Value)[] parts =
+            [("user", label.User), ("role", label.Role), ("type", label.Type), ("level", label.Level)];
+        foreach (var (name, value) in parts.Where(part => part.Value.Length > 0))
+            yield return $"label={name}:{value}";
+    }
+}

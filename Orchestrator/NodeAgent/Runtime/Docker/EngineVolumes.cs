@@ -1,0 +1,207 @@
+using System.Net;
+using System.Text.Json;
+using Orchestrator.Core.Names;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>Lists, verifies, creates and removes the named volumes of an engine.</summary>
+internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
+{
+    private const int MaxIdLength = 16;
+
+    /// <summary>Deleting a large directory takes long.</summary>
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>Also makes the engine discover the volume plugins that started after it.</summary>
+    public async Task<ImmutableArray<EngineVolume>> ListAsync(CancellationToken ct)
+    {
+        var listed = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
+        return VolumeIdentityFile.WithinLimit(
+        [
+            .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(Read)
+                .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
+                .Take(VolumeInventory.MaxVolumes),
+        ]);
+    }
+
+    /// <summary>Volume and log drivers from <c>docker plugin install</c>, which the engine's info leaves out.</summary>
+    public async Task<ImmutableArray<string>> ListManagedDriversAsync(CancellationToken ct)
+    {
+        await using var stream = await client.OpenAsync("plugins", ct);
+        try
+        {
+            var plugins = await JsonSerializer.DeserializeAsync(stream, EngineJson.Default.ManagedPluginArray, ct);
+            return [.. (plugins ?? []).Where(plugin => plugin.Enabled).SelectMany(plugin => plugin.Drivers())];
+        }
+        catch (Exception e) when (e is IOException or JsonException)
+        {
+            throw client.Lost(e);
+        }
+    }
+
+    /// <summary>The engine would silently create a missing volume, empty.</summary>
+    /// <exception cref="RuntimeException">NotYet: a volume with the task's data is missing</exception>
+    public async Task RequireAsync(RuntimeTask task, CancellationToken ct)
+    {
+        foreach (var volume in task.RequiredVolumes)
+            if (await FindAsync(volume.EngineName, ct) is var found && !volume.Matches(found))
+                throw new RuntimeException(RuntimeFailure.NotYet, MissingText(volume, task.NodeId, found));
+    }
+
+    internal static string MissingText(VolumeReference volume, NodeId node, EngineVolume? found)
+    {
+        if (volume.IsSuperseded(found))
+            return $"volume {volume.Name} was moved, restored or reset after the cluster backup was taken: "
+                + volume.SupersededAdvice(node.Value);
+        var arguments = volume.Name + Namespaces.Flag(EngineNames.NamespaceOf(volume.EngineName));
+        return $"volume {EngineNames.Plain(volume.EngineName)} was "
+            + $"{(found is null ? "deleted" : "deleted and created again")} on this node: "
+            + $"restore a backup: swarmnet volume restore {arguments}; or, after restoring its data by hand: "
+            + $"swarmnet volume reset --node {node} {arguments}; or {VolumeAdvice.StartEmpty(arguments)}";
+    }
+
+    /// <summary>Adds a notice to the task if the engine ignores the options of one of its volumes.</summary>
+    public async Task ReportIgnoredOptionsAsync(RuntimeTask task, CancellationToken ct)
+    {
+        foreach (var mount in task.Container.Mounts)
+            if (mount is { Source.Length: > 0, Volume.Driver: { } driver }
+                && VolumeDrivers.Fingerprint(driver) is var wanted and not 0
+                && await FindAsync(mount.Source, ct) is { } found && found.Fingerprint != wanted)
+                task.Notify(VolumeDrivers.OptionsIgnored(EngineNames.Plain(mount.Source), "on this node"));
+    }
+
+    /// <inheritdoc cref="IVolumeRuntime.LocateVolumeAsync"/>
+    public async Task<string?> LocateAsync(VolumeReference volume, CancellationToken ct) =>
+        await InspectAsync(volume.EngineName, ct) is { } found && volume.Matches(Read(found))
+            ? DirectoryOf(found)
+            : null;
+
+    /// <inheritdoc cref="IVolumeRuntime.CreateVolumeAsync"/>
+    public async Task<string> CreateAsync(VolumeReference volume, CancellationToken ct)
+    {
+        var request = new Engine.VolumesCreateParameters
+        {
+            Name = volume.EngineName, Driver = "local",
+            Labels = new Dictionary<string, string> { [LabelNames.VolumeId] = volume.Id },
+        };
+        // The engine responds with an existing volume of that name, but after its restart without the labels.
+        var created = await client.AskAsync((docker, token) => docker.Volumes.CreateAsync(request, token), ct);
+        created = await InspectAsync(volume.EngineName, ct) ?? created;
+        return volume.Id.Length > 0 && Read(created).Id == volume.Id
+            ? DirectoryOf(created)
+            : throw new RuntimeException(
+                RuntimeFailure.Rejected, $"another Docker volume is already named {volume.EngineName}");
+    }
+
+    /// <inheritdoc cref="IVolumeRuntime.FindVolumeUserAsync"/>
+    public async Task<string?> FindUserAsync(VolumeReference volume, CancellationToken ct)
+    {
+        var query = new Engine.ContainersListParameters { Filters = Filters.Of(("volume", [volume.EngineName])) };
+        var users = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        return users.Select(user => user.Names?.FirstOrDefault()?.TrimStart('/') ?? user.ID).FirstOrDefault();
+    }
+
+    /// <inheritdoc cref="IVolumeRuntime.RemoveVolumeAsync"/>
+    public async Task RemoveAsync(
+        VolumeReference volume, Func<string, CancellationToken, Task> removeContainer, CancellationToken ct)
+    {
+        if (!volume.Matches(await FindAsync(volume.EngineName, ct)))
+            return;
+        var query = new Engine.ContainersListParameters
+        {
+            All = true, Filters = Filters.Of(("volume", [volume.EngineName])),
+        };
+        var users = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        if (users.FirstOrDefault(user => ObservationReader.Read(user, cluster) is null) is { } foreign)
+            throw new RuntimeException(
+                RuntimeFailure.Rejected,
+                $"container {foreign.Names?.FirstOrDefault()?.TrimStart('/') ?? foreign.ID} uses the volume; "
+                + "remove that container first");
+        if (users.Any(user => ObservationReader.Read(user, cluster)!.State == ContainerState.Running))
+            throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
+        foreach (var user in users)
+            await removeContainer(user.ID, ct);
+        await client.AskAsync(
+            (docker, token) => docker.Volumes.RemoveAsync(Uri.EscapeDataString(volume.EngineName), false, token),
+            RemovalTimeout, ct);
+    }
+
+    /// <inheritdoc cref="IVolumeRuntime.WatchVolumesAsync"/>
+    public async Task WatchAsync(Action changed, CancellationToken ct)
+    {
+        await using var stream = await client.OpenAsync(
+            $"events?filters={Filters.Write(("type", ["volume"]), ("event", ["create", "destroy"]))}", ct);
+        try
+        {
+            await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
+                stream, EngineJson.Default.Message, topLevelValues: true, ct))
+                if (VolumeInventory.CanList(message?.Actor?.ID))
+                    changed();
+        }
+        catch (Exception e) when (e is IOException or JsonException)
+        {
+            throw client.Lost(e);
+        }
+    }
+
+    /// <summary>The engine mounts a volume with a device only while a container uses it.</summary>
+    private static string DirectoryOf(Engine.VolumeResponse volume)
+    {
+        if (volume.Driver != "local" || volume.Options?.ContainsKey("device") == true)
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"Docker volume {volume.Name} has a driver or a device of its own, and is not a plain directory");
+        return Directory.Exists(volume.Mountpoint) ? volume.Mountpoint : throw new RuntimeException(
+            RuntimeFailure.Rejected,
+            $"the daemon cannot access {volume.Mountpoint}: it must run as root on the Docker Engine's host");
+    }
+
+    private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct) =>
+        await InspectAsync(name, ct) is { } found ? Read(found) : null;
+
+    private async Task<Engine.VolumeResponse?> InspectAsync(string name, CancellationToken ct)
+    {
+        try
+        {
+            return await client.AskAsync(
+                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    private static EngineVolume Read(Engine.VolumeResponse volume)
+    {
+        var driver = new DriverConfig
+        {
+            Name = volume.Driver ?? "", Options = StringMap.Empty.AddRange(volume.Options ?? StringMap.Empty),
+        };
+        return new EngineVolume
+        {
+            Name = volume.Name,
+            Id = volume.Labels is { } labels && labels.TryGetValue(LabelNames.VolumeId, out var id)
+                && id.Length <= MaxIdLength ? id : "",
+            IsLocal = VolumeDrivers.IsLocal(driver),
+            Fingerprint = VolumeDrivers.Fingerprint(driver),
+            Identity = volume.Driver == "local" ? VolumeIdentityFile.Read(volume.Mountpoint) : null,
+        };
+    }
+}
+
+internal sealed record ManagedPlugin(string Name, bool Enabled, ManagedPluginConfig? Config = null)
+{
+    /// <summary>In the form of <see cref="NodeDescription.Plugins"/>.</summary>
+    public IEnumerable<string> Drivers() => (Config?.Interface?.Types ?? []).Select(type => type?.Split('/')[0] switch
+    {
+        "docker.volumedriver" => $"Volume/{Name}",
+        "docker.logdriver" => $"Log/{Name}",
+        _ => null,
+    }).OfType<string>();
+}
+
+internal sealed record ManagedPluginConfig(ManagedPluginInterface? Interface = null);
+
+/// <param name="Types">such as <c>docker.logdriver/1.0</c></param>
+internal sealed record ManagedPluginInterface(string?[]? Types = null);

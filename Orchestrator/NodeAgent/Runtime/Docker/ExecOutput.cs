@@ -1,0 +1,78 @@
+using System.Buffers.Binary;
+using System.Net.Sockets;
+using Orchestrator.Core.Primitives.Tunnels;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>Reads a command's output from the engine's connection.</summary>
+/// <param name="isTerminal">the output is raw; otherwise the engine frames it</param>
+internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
+{
+    private const int HeaderBytes = 8;
+    private const byte Stderr = 2;
+
+    private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
+    private readonly Queue<byte[]> _ahead = new();
+    private ReadOnlyMemory<byte> _current;
+    private byte[]? _aheadBuffer;
+    private int _bytesAhead;
+    private bool _hasEnded;
+    private TaskFrameKind _kind = TaskFrameKind.Data;
+    private long _restOfFrame = isTerminal ? long.MaxValue : 0;
+
+    /// <returns>a frame that is valid until the next call; null at the end</returns>
+    public async Task<TaskFrame?> ReadAsync(CancellationToken ct)
+    {
+        while (_restOfFrame == 0)
+        {
+            for (int filled = 0, part; filled < HeaderBytes; filled += part)
+                if ((part = await ReadAsync(_buffer.AsMemory(filled..HeaderBytes), ct)) == 0)
+                    return null;
+            _kind = _buffer[0] == Stderr ? TaskFrameKind.Stderr : TaskFrameKind.Data;
+            _restOfFrame = BinaryPrimitives.ReadUInt32BigEndian(_buffer.AsSpan(4));
+        }
+        var count = await ReadAsync(_buffer.AsMemory(0, (int)Math.Min(_restOfFrame, _buffer.Length)), ct);
+        _restOfFrame -= count;
+        return count == 0 ? null : new TaskFrame(_kind, _buffer.AsMemory(0, count));
+    }
+
+    /// <summary>Reads into memory until the output ends or the limit is reached. Cancelling loses nothing.</summary>
+    public async Task ReadAheadAsync(int maxBytes, CancellationToken ct)
+    {
+        while (_bytesAhead < maxBytes && !_hasEnded)
+        {
+            _aheadBuffer ??= new byte[TaskFrame.MaxPayloadBytes];
+            var count = await ReceiveAsync(_aheadBuffer, ct);
+            _hasEnded = count == 0;
+            if (count > 0)
+                _ahead.Enqueue(_aheadBuffer[..count]);
+            _bytesAhead += count;
+        }
+    }
+
+    private async ValueTask<int> ReadAsync(Memory<byte> target, CancellationToken ct)
+    {
+        if (_current.IsEmpty && _ahead.TryDequeue(out var next))
+            (_current, _bytesAhead) = (next, _bytesAhead - next.Length);
+        if (Math.Min(target.Length, _current.Length) is var count and > 0)
+        {
+            _current[..count].CopyTo(target);
+            _current = _current[count..];
+            return count;
+        }
+        return await ReceiveAsync(target, ct);
+    }
+
+    private async ValueTask<int> ReceiveAsync(Memory<byte> target, CancellationToken ct)
+    {
+        try
+        {
+            return await connection.ReadAsync(target, ct);
+        }
+        catch (IOException e)
+            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
+        {
+            return 0; // The command left input unread. A Unix socket reports that only after all of its output.
+        }
+    }
+}

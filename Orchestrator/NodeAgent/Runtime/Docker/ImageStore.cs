@@ -1,0 +1,342 @@
+using System.Collections.Concurrent;
+using Docker.DotNet.Models;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <inheritdoc cref="IImageStore"/>
+/// <param name="ledgerPath">the file that records the images</param>
+public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvider time, ILogger log) : IImageStore
+{
+    /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
+    private const int MaxExamined = 500;
+
+    private const string SystemContainerd = "/var/lib/containerd";
+
+    private static readonly TimeSpan RejectionLifetime = TimeSpan.FromSeconds(10);
+
+    private readonly ImageCalls _engine = new(client, time);
+    private readonly ImageLedger _ledger = new(ledgerPath, log);
+    private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
+
+    /// <summary>How to record the images that arrived but could not be inspected, by name.</summary>
+    private readonly ConcurrentDictionary<string, Action<ImageInspectResponse>> _unrecorded =
+        new(StringComparer.Ordinal);
+
+    /// <summary>Serializes the changes to the tags of one repository.</summary>
+    private readonly KeyedGate _repositories = new();
+
+    private volatile bool _usesContainerd;
+
+    public ImmutableArray<PushedImage> Pushed =>
+    [
+        .. _ledger.Entries.Where(entry => entry.Pushed.Length > 0).OrderByDescending(entry => entry.ArrivedAt)
+            .Select(entry => new PushedImage(
+                entry.Pushed, entry.TaggedAt, entry.Size,
+                new Core.Model.Platform { Os = entry.Os, Architecture = entry.Architecture })
+            {
+                Signature = entry.TaggedAt > 0 ? entry.Signature : "",
+            }),
+    ];
+
+    public ImmutableArray<string> Directories { get; private set; } = [];
+
+    public Action Changed
+    {
+        get => _ledger.Changed;
+        set => _ledger.Changed = value;
+    }
+
+    public async Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct)
+    {
+        if (await FindContentAsync(Parse(image), ct) is not null)
+            return layers.Length;
+        if (_usesContainerd)
+            return (await FindBlobsAsync(layers, ct)).Count;
+        var present = 0;
+        var images = await TryAsync(_engine.ListAsync(ct)) ?? [];
+        foreach (var listed in images.OrderByDescending(one => one.Created).Take(MaxExamined))
+        {
+            // An engine reuses a layer only on top of the same lower layers.
+            var others = (await TryAsync(_engine.FindAsync(listed.ID, ct)))?.RootFS?.Layers ?? [];
+            present = Math.Max(present, layers.Zip(others).TakeWhile(pair => pair.First == pair.Second).Count());
+            if (present == layers.Length)
+                break;
+        }
+        return present;
+    }
+
+    public async Task<bool> ImportAsync(
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct)
+    {
+        var image = request.Image;
+        var (pushed, name) = (Parse(image), PushedReference.InEngine(image));
+        var header = await ImageTransfer.BeginAsync(transfer, ct);
+        if (header.Config.Digest != pushed.Digest)
+            throw Refused($"the data that was sent is not the image {image}");
+        using var turn = await _repositories.EnterAsync(RepositoryOf(name), ct);
+        List<LayerBlob>? blobs;
+        if (await FindContentAsync(pushed, ct) is { } same)
+        {
+            blobs = _ledger.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
+            await _engine.TagAsync(same.ID, name, ct);
+        }
+        else
+        {
+            var stored = await FindBlobsAsync(header.Config.Layers.Take(header.OmittedLayers), ct);
+            // If a blob is unknown, the engine gets Docker's format and refuses it, and the sender sends all layers.
+            blobs = _usesContainerd && stored.Count == header.OmittedLayers ? stored : null;
+            if (await _engine.LoadAsync(header, transfer, name, blobs, hasRoom, ct) is { Length: > 0 } refusal)
+            {
+                await _engine.RemoveAsync(name, ct);
+                return header.OmittedLayers > 0 ? false : throw Refused($"the engine refused the image: {refusal}");
+            }
+        }
+        try
+        {
+            var stored = await _engine.FindAsync(name, ct) ?? throw Refused("the engine did not store the image");
+            await RecordAsync(EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature }, ct);
+        }
+        catch (Exception e) when (e is RuntimeException or OperationCanceledException)
+        {
+            // The push has failed, so this version does not take the tag.
+            _unrecorded[name] = stored => _ledger.Update(all =>
+                all.Any(entry => entry.Name == name) ? all : all.Add(EntryOf(stored)));
+            throw;
+        }
+        _rejections.TryRemove(name, out _);
+        return true;
+
+        LedgerEntry EntryOf(ImageInspectResponse stored) =>
+            new(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
+            {
+                Size = stored.Size, Os = header.Config.Platform.Os, Architecture = header.Config.Platform.Architecture,
+                Blobs = blobs,
+            };
+    }
+
+    public async Task<ImageExport> ExportAsync(string image, Stream scratch, CancellationToken ct)
+    {
+        var (digest, name) = (Parse(image).Digest, PushedReference.InEngine(image));
+        if (!await HasAsync(name, ct))
+            throw Refused("the image was removed from the engine");
+        await _engine.SaveAsync(name, scratch, ct);
+        var saved = ImageArchive.Read(scratch).FirstOrDefault(found => found.Config.Digest == digest)
+            ?? throw Refused($"the engine's tag {name} refers to another image");
+        return new ImageExport(saved.Config.Layers, omitted => ImageTransfer.Encode(scratch, saved, omitted));
+    }
+
+    public void Reject(string image, string reason)
+    {
+        foreach (var old in _rejections.Where(pair => time.GetElapsedTime(pair.Value.Time) > RejectionLifetime))
+            _rejections.TryRemove(old);
+        _rejections[PushedReference.InEngine(image)] = (time.GetTimestamp(), reason);
+    }
+
+    public async Task UntagAsync(string tag, CancellationToken ct)
+    {
+        using var turn = await _repositories.EnterAsync(RepositoryOf(tag), ct);
+        if (await _engine.FindAsync(tag, ct) is { } tagged && OwnsTag(tag, tagged.ID))
+            await _engine.RemoveAsync(tag, ct);
+        _ledger.Update(all =>
+            all.Select(entry => entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry));
+    }
+
+    public async Task<ImageReply> PruneAsync(
+        IEnumerable<string> needed, TimeSpan minAge, Func<bool, bool> shouldRemove, CancellationToken ct)
+    {
+        var (removed, errors) = (new List<string>(), new List<string>());
+        var listed = await ReconcileAsync(_engine.ListAsync, ct);
+        var used = await _engine.ListUsedAsync(ct);
+        foreach (var unused in UnusedImages.Find(_ledger.Entries, listed, [.. needed, .. used]))
+        {
+            if (unused.Entries.Any(entry => time.GetUtcNow() - entry.ArrivedAt < minAge)
+                || !shouldRemove(unused.Entries.Any(entry => entry.Pushed.Length > 0)))
+                continue;
+            try
+            {
+                if (await TryRemoveAsync(unused, ct))
+                    removed.AddRange(unused.Entries.Select(NameOf));
+            }
+            catch (RuntimeException e) when (e.Status() is not null)
+            {
+                errors.Add($"{NameOf(unused.Entries[0])}: {e.Message}"); // one image must not block the others
+            }
+        }
+        return new ImageReply { Removed = [.. removed], Error = string.Join("; ", errors.Take(5)) };
+    }
+
+    internal void NoteEngine(SystemInfoResponse info)
+    {
+        _usesContainerd = (info.DriverStatus ?? []).Any(pair => pair.Contains("io.containerd.snapshotter.v1"));
+        // An engine's own containerd stores below the engine's root. An API before 1.46 does not name the socket.
+        var isSystem = info.Containerd?.Address
+            is null or "/run/containerd/containerd.sock" or "/var/run/containerd/containerd.sock";
+        string[] directories = [info.DockerRootDir ?? "", _usesContainerd && isSystem ? SystemContainerd : ""];
+        Directories = [.. directories.Where(path => path.Length > 0)];
+    }
+
+    /// <summary>Lists the engine's images, and forgets those that somebody else has removed.</summary>
+    internal async Task<IList<ImagesListResponse>> ReconcileAsync(
+        Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
+    {
+        await RecordLateAsync(ct);
+        var before = _ledger.Entries; // later entries may be newer than the list
+        var listed = await list(ct);
+        var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
+            .ToHashSet(StringComparer.Ordinal);
+        _ledger.Forget(before.Where(entry => !present.Contains(entry.Pushed.Length > 0 ? entry.Name : entry.Id)));
+        return listed;
+    }
+
+    /// <exception cref="RuntimeException">NotYet: the leader has to copy it here; Rejected: that failed</exception>
+    internal async Task RequirePushedAsync(string image, CancellationToken ct)
+    {
+        var name = PushedReference.InEngine(image);
+        if (await HasAsync(name, ct))
+            return;
+        if (_rejections.TryGetValue(name, out var last) && time.GetElapsedTime(last.Time) <= RejectionLifetime)
+            throw Refused($"No such image: {image}: it is not on this node, and {last.Reason}");
+        throw new RuntimeException(RuntimeFailure.NotYet, "waiting for a copy of the pushed image from another node");
+    }
+
+    /// <summary>Runs a pull, and records the image unless the host already had that name or content.</summary>
+    /// <param name="pull">returns why it failed, or an empty string</param>
+    internal async Task<string> TrackPullAsync(string image, Func<Task<string>> pull, CancellationToken ct)
+    {
+        var name = PushedReference.InEngine(image);
+        var previous = (await _engine.FindAsync(name, ct))?.ID;
+        if ((previous is not null && !_ledger.Entries.Any(entry => entry.Id == previous && entry.Name == name))
+            || await TryAsync(_engine.ListAsync(ct)) is not { } images)
+            return await pull();
+        var before = images.Select(listed => listed.ID).ToHashSet(StringComparer.Ordinal);
+        var refusal = await pull();
+        try
+        {
+            if (refusal.Length == 0 && await _engine.FindAsync(name, ct) is { } pulled)
+                Record(pulled);
+        }
+        catch (Exception e) when (e is RuntimeException or OperationCanceledException)
+        {
+            _unrecorded[name] = Record;
+            throw;
+        }
+        return refusal;
+
+        void Record(ImageInspectResponse pulled) => _ledger.Update(all =>
+            pulled.ID == previous || (before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID)))
+                ? all
+                : all.RemoveAll(entry => IsPulled(entry, pulled.ID) && entry.Name == name)
+                    .Add(new LedgerEntry(name, pulled.ID, time.GetUtcNow())));
+    }
+
+    private async Task RecordLateAsync(CancellationToken ct)
+    {
+        foreach (var pending in _unrecorded)
+        {
+            try
+            {
+                if (await _engine.FindAsync(pending.Key, ct) is { } found)
+                    pending.Value(found);
+                _unrecorded.TryRemove(pending);
+            }
+            catch (RuntimeException)
+            {
+                // The next listing tries again.
+            }
+        }
+    }
+
+    /// <summary>The plain tag follows the latest push, unless the host uses that tag for an image of its own.</summary>
+    private async Task RecordAsync(LedgerEntry added, CancellationToken ct)
+    {
+        var tag = added.Tag;
+        var known = _ledger.Entries.Find(entry => entry.Pushed == added.Pushed);
+        var takesTag = added.TaggedAt > 0
+            && !_ledger.Entries.Any(entry => entry.Tag == tag && entry.TaggedAt > added.TaggedAt);
+        var ownsTag = takesTag && (await _engine.FindAsync(tag, ct) is not { } tagged || OwnsTag(tag, tagged.ID));
+        if (ownsTag)
+            await _engine.TagAsync(added.Id, tag, ct);
+        added = takesTag
+            ? added with { OwnsTag = ownsTag }
+            : added with
+            {
+                TaggedAt = known?.TaggedAt ?? 0, Signature = known?.Signature ?? "", OwnsTag = known?.OwnsTag ?? false,
+            };
+        _ledger.Update(all => all.Where(entry => entry.Pushed != added.Pushed)
+            .Select(entry => takesTag && entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry)
+            .Append(added));
+    }
+
+    private async Task<bool> TryRemoveAsync(UnusedImage unused, CancellationToken ct)
+    {
+        using var turn = await _repositories.EnterAsync(RepositoryOf(unused.Entries[0].Name), ct);
+        if (!_ledger.Entries.Where(entry => entry.Name == unused.Entries[0].Name && entry.Id == unused.Entries[0].Id)
+            .SequenceEqual(unused.Entries))
+            return false; // pushed again in the meantime
+        foreach (var name in unused.Names)
+            await _engine.RemoveAsync(name, ct);
+        _ledger.Forget(unused.Entries);
+        return true;
+    }
+
+    /// <summary>Forgets a missing image, so that the managers learn that this node lacks it.</summary>
+    private async Task<bool> HasAsync(string name, CancellationToken ct)
+    {
+        var before = _ledger.Entries;
+        if (await _engine.FindAsync(name, ct) is not null)
+            return true;
+        _ledger.Forget(before.Where(entry => entry.Name == name));
+        return false;
+    }
+
+    /// <summary>Finds the image under any name that it was pushed with.</summary>
+    private async Task<ImageInspectResponse?> FindContentAsync(ImageName pushed, CancellationToken ct)
+    {
+        foreach (var entry in _ledger.Entries)
+            if (entry.Pushed.EndsWith(pushed.Digest, StringComparison.Ordinal)
+                && await _engine.FindAsync(entry.Name, ct) is { } found && found.ID == entry.Id)
+                return found;
+        return null;
+    }
+
+    /// <summary>The blobs of the longest prefix of the layers that a pushed image in the engine still holds.</summary>
+    private async Task<List<LayerBlob>> FindBlobsAsync(IEnumerable<string> layers, CancellationToken ct)
+    {
+        var candidates = _ledger.Entries.Select(entry => (Entry: entry, Blobs: entry.SharedBlobs(layers)))
+            .Where(found => found.Blobs.Count > 0).OrderByDescending(found => found.Blobs.Count);
+        foreach (var (entry, blobs) in candidates)
+            if ((await TryAsync(_engine.FindAsync(entry.Name, ct)))?.ID == entry.Id)
+                return blobs;
+        return [];
+    }
+
+    /// <summary>One image with unreadable metadata must not prevent pulls and pushes of others.</summary>
+    private static async Task<T?> TryAsync<T>(Task<T> call)
+    {
+        try
+        {
+            return await call;
+        }
+        catch (RuntimeException)
+        {
+            return default;
+        }
+    }
+
+    private bool OwnsTag(string tag, string id) =>
+        _ledger.Entries.Any(entry => entry.OwnsTag && entry.Tag == tag && entry.Id == id);
+
+    private static bool IsPulled(LedgerEntry entry, string id) => entry.Pushed.Length == 0 && entry.Id == id;
+
+    private static string NameOf(LedgerEntry entry) => entry.Pushed.Length > 0 ? entry.Pushed : entry.Name;
+
+    private static string RepositoryOf(string name) => ImageName.NamesOf(name)[0];
+
+    private static ImageName Parse(string image) => PushedReference.TryParse(image, out var name)
+        ? name
+        : throw Refused($"{image} is not the reference of a pushed image");
+
+    private static RuntimeException Refused(string message) => new(RuntimeFailure.Rejected, message);
+}

@@ -1,0 +1,72 @@
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// One at a time for each key, all keys side by side. Holds an entry only while somebody is inside or waits.
+/// </summary>
+internal sealed class KeyedGate
+{
+    private readonly Dictionary<string, KeyQueue> _entries = new(StringComparer.Ordinal);
+
+    /// <summary>Waits for its turn; disposing the result lets the next one in.</summary>
+    public async Task<Pass> EnterAsync(string key, CancellationToken ct)
+    {
+        var entry = Hold(key);
+        try
+        {
+            await entry.Turn.WaitAsync(ct);
+        }
+        catch
+        {
+            Release(key, entry);
+            throw;
+        }
+        return new Pass(this, key, entry);
+    }
+
+    private KeyQueue Hold(string key)
+    {
+        lock (_entries)
+        {
+            if (!_entries.TryGetValue(key, out var entry))
+                _entries[key] = entry = new KeyQueue();
+            entry.Holders++;
+            return entry;
+        }
+    }
+
+    private void Release(string key, KeyQueue entry)
+    {
+        lock (_entries)
+        {
+            if (--entry.Holders > 0)
+                return;
+            _entries.Remove(key);
+        }
+        entry.Turn.Dispose();
+    }
+
+    internal sealed class KeyQueue
+    {
+        public SemaphoreSlim Turn { get; } = new(1, 1);
+
+        public int Holders { get; set; }
+
+        public object? Left { get; set; }
+    }
+
+    internal sealed class Pass(KeyedGate gate, string key, KeyQueue entry) : IDisposable
+    {
+        /// <summary>For those who wait, from those who were inside.</summary>
+        public object? Left
+        {
+            get => entry.Left;
+            set => entry.Left = value;
+        }
+
+        public void Dispose()
+        {
+            entry.Turn.Release();
+            gate.Release(key, entry);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>Creates the containers of a pod, which join the namespaces of its pause container.</summary>
+internal sealed class PodCreator(EngineClient client)
+{
+    private readonly PauseImage _image = new(client);
+
+    public async Task<string> CreateAsync(
+        ContainerCreator creator, RuntimeTask task, PodRole role, CancellationToken ct)
+    {
+        if (!role.IsPause)
+            return await creator.CreateAsync(Joined(task, role), ct);
+        await _image.RequireAsync(ct);
+        try
+        {
+            return await creator.CreateAsync(WithProgram(task), ct);
+        }
+        catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
+        {
+            if (!await _image.RequireAsync(ct))
+                throw;
+            throw new RuntimeException(RuntimeFailure.NotYet, $"the image {PauseImage.Name} was just removed", e);
+        }
+    }
+
+    private static RuntimeTask Joined(RuntimeTask task, PodRole role) => PodRole.WithoutNetwork(task) with
+    {
+        NodeNetwork = $"container:{role.PauseId}",
+        OwnPorts = [],
+        // The task has one header, but its images may come from several registries.
+        RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth),
+    };
+
+    /// <summary>The engine's default is the pause container's id, which the cluster's DNS does not know.</summary>
+    internal static string HostnameOf(RuntimeTask pause) =>
+        pause.Container.Hostname.Length > 0 || pause.Networks.IsEmpty || ContainerMapper.SharesNetwork(pause)
+            ? pause.Container.Hostname
+            : pause.TaskId.Value;
+
+    private static RuntimeTask WithProgram(RuntimeTask pause) => pause with
+    {
+        Container = pause.Container with
+        {
+            Image = PauseImage.Name, User = "65535:65535", Init = false, ReadOnly = true, CapabilityDrop = ["ALL"],
+            NoNewPrivileges = true, Hostname = HostnameOf(pause),
+        },
+        LogDriver = new DriverConfig { Name = "none" },
+    };
+}

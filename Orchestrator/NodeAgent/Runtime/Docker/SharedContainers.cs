@@ -1,0 +1,37 @@
+using Orchestrator.Core.Names;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>The containers that another one shares network or volumes of.</summary>
+internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
+{
+    /// <exception cref="RuntimeException">NotYet: one of them does not run</exception>
+    public async Task<IReadOnlyList<SharedContainer>> FindAsync(
+        ImmutableArray<SharedSource> sources, CancellationToken ct)
+    {
+        var found = new List<SharedContainer>();
+        foreach (var (task, dependency) in sources)
+        {
+            var container = await FindAsync(task, ct)
+                ?? throw new RuntimeException(RuntimeFailure.NotYet,
+                    $"waiting for {dependency.Service} to run on this node: this task shares its {dependency.What}");
+            found.Add(new SharedContainer(dependency, container.ID, container.Mounts ?? []));
+        }
+        return found;
+    }
+
+    private async Task<Engine.ContainerListResponse?> FindAsync(TaskId task, CancellationToken ct)
+    {
+        var filters = Filters.Of(
+            ("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task.Value}"]), ("status", ["running"]));
+        var running = await client.AskAsync(
+            (docker, token) => docker.Containers.ListContainersAsync(new() { Filters = filters }, token), ct);
+        return running.FirstOrDefault(
+            summary => ObservationReader.Read(summary, cluster) is { Member: "" } main && main.TaskId == task);
+    }
+}
+
+/// <summary>A container of which another one shares something.</summary>
+/// <param name="Dependency">what is shared</param>
+internal sealed record SharedContainer(Dependency Dependency, string Id, IList<Engine.MountPoint> Mounts);

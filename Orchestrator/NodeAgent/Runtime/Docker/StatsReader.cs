@@ -1,0 +1,51 @@
+using Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+internal static class StatsReader
+{
+    /// <summary>
+    /// File cache that the kernel gives back first, as cgroup v1 counts it with all children; v2 always does.
+    /// </summary>
+    private const string InactiveFileV1 = "total_inactive_file";
+
+    private const string InactiveFileV2 = "inactive_file";
+
+    /// <param name="hostMemory">what the engine calls the limit of a container that has none; 0 = not known</param>
+    public static ContainerStats Read(ContainerStatsResponse reading, long hostMemory)
+    {
+        var memory = reading.MemoryStats ?? new MemoryStats();
+        var limit = Number(memory.Limit);
+        var limited = hostMemory == 0 || limit < hostMemory;
+        return new ContainerStats(
+            Number(reading.CPUStats?.CPUUsage?.TotalUsage),
+            Number(InUse(memory)),
+            limited ? limit : 0,
+            Number(reading.PidsStats?.Current))
+        {
+            Disk = reading.BlkioStats?.IoServiceBytesRecursive is { } devices
+                ? new ByteCounts(Sum(devices, "read"), Sum(devices, "write"))
+                : null,
+            Network = reading.Networks is { Count: > 0 } networks
+                ? new ByteCounts(
+                    networks.Values.Sum(network => Number(network.RxBytes)),
+                    networks.Values.Sum(network => Number(network.TxBytes)))
+                : null,
+        };
+    }
+
+    /// <param name="word">cgroup v1 begins it with a capital letter</param>
+    private static long Sum(IEnumerable<BlkioStatEntry> devices, string word) => devices
+        .Where(device => string.Equals(device.Op, word, StringComparison.OrdinalIgnoreCase))
+        .Sum(device => Number(device.Value));
+
+    private static ulong InUse(MemoryStats memory)
+    {
+        var cache = 0ul;
+        if (memory.Stats?.TryGetValue(InactiveFileV1, out cache) == false)
+            memory.Stats.TryGetValue(InactiveFileV2, out cache);
+        return memory.Usage > cache ? memory.Usage.Value - cache : 0;
+    }
+
+    private static long Number(ulong? value) => (long)Math.Min(value ?? 0, long.MaxValue);
+}

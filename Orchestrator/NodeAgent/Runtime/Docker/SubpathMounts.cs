@@ -1,0 +1,50 @@
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Rewrites the mounts of volume subpaths for engines before API 1.45. Each becomes a bind mount of a pin of
+/// <see cref="VolumeSubpaths"/>. The volume is also mounted below a masked directory, so that the engine knows that it
+/// is in use. Pure.
+/// </summary>
+internal static class SubpathMounts
+{
+    private const string Holder = "/dev/.swarmnet-volumes";
+
+    private static readonly Version SubpathApi = new(1, 45);
+
+    /// <summary>A list in the request replaces the engine's, so this has all that Engine 20.10 to 25 mask.</summary>
+    private static readonly ImmutableArray<string> Masked =
+    [
+        "/proc/acpi", "/proc/asound", "/proc/interrupts", "/proc/kcore", "/proc/keys", "/proc/latency_stats",
+        "/proc/sched_debug", "/proc/scsi", "/proc/timer_list", "/proc/timer_stats", "/sys/devices/virtual/powercap",
+        "/sys/firmware", Holder,
+    ];
+
+    public static bool IsSubpath(Mount mount) =>
+        mount is { Type: MountType.Volume, Source.Length: > 0, Volume.Subpath.Length: > 0 };
+
+    public static bool AreEmulated(RuntimeTask task, Version api) =>
+        api < SubpathApi && task.Container.Mounts.Any(IsSubpath);
+
+    /// <param name="pins">has an entry for each subpath mount, named by its position among them</param>
+    public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api, string pins)
+    {
+        var subpaths = task.Container.Mounts.Where(IsSubpath).ToArray();
+        var binds = subpaths.Select((mount, index) => new Mount
+        {
+            Type = MountType.Bind, Source = $"{pins}/{index}", Target = mount.Target, ReadOnly = mount.ReadOnly,
+        });
+        var holders = subpaths.Select((mount, index) => mount with
+        {
+            Target = $"{Holder}/{index}", ReadOnly = true, Volume = mount.Volume! with { Subpath = "", NoCopy = true },
+        });
+        var container = task.Container with
+        {
+            Mounts = [.. task.Container.Mounts.RemoveAll(IsSubpath), .. binds, .. holders],
+        };
+        var body = ContainerMapper.Map(task with { Container = container }, api);
+        body.HostConfig!.MaskedPaths = [.. Masked];
+        return body;
+    }
+}

@@ -1,0 +1,30 @@
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Mounts a task's secrets and configs (pure). Binds are preferred, because only they can relabel a file for SELinux.
+/// </summary>
+internal static class TaskFileMounts
+{
+    public static IEnumerable<string> Binds(TaskFolder? folder) =>
+        from file in folder?.Files ?? []
+        where !NeedsMount(folder!, file)
+        select $"{file.Path}:{file.Target}:ro,z";
+
+    public static IEnumerable<Engine.Mount> Mounts(TaskFolder? folder) =>
+        from file in folder?.Files ?? []
+        where NeedsMount(folder!, file)
+        select new Engine.Mount
+        {
+            Type = "bind", Source = file.Path, Target = file.Target, ReadOnly = true,
+            BindOptions = new Engine.BindOptions { ReadOnlyNonRecursive = true },
+        };
+
+    /// <summary>
+    /// A bind cannot hold a colon. Since Engine 25 it also inherits <c>noexec</c>, which only the remount of a
+    /// non-recursive read-only mount drops.
+    /// </summary>
+    private static bool NeedsMount(TaskFolder folder, HostedFile file) =>
+        file.Target.Contains(':') || (folder.IsNoExec && file.IsExecutable);
+}

@@ -1,0 +1,80 @@
+using System.ComponentModel;
+using System.Text;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>The daemon's sockets that tasks get when they mount the engine's.</summary>
+/// <param name="Own">the daemon's API socket</param>
+/// <param name="Engine">the engine's socket</param>
+public sealed record TaskSockets(string Own, string Engine)
+{
+    /// <summary>The kernel's limit for the path of a socket.</summary>
+    private const int MaxPathBytes = 107;
+
+    /// <summary>Only the daemon's user may enter it, because the sockets are as open as the engine's.</summary>
+    public string Folder => Own + ".d";
+
+    public string Full => Path.Combine(Folder, "rw");
+
+    public string ReadOnly => Path.Combine(Folder, "ro");
+
+    /// <summary>False when the API socket's path leaves no room for these.</summary>
+    public bool AreAvailable => Encoding.UTF8.GetByteCount(Full) <= MaxPathBytes;
+
+    public bool IsEngine(string path) => Normalize(path) == Normalize(Engine) || Normalize(path) == "/run/docker.sock";
+
+    /// <returns>the daemon's socket with this path; null for any other path</returns>
+    public string? Served(string path) => new[] { Own, Full, ReadOnly }.FirstOrDefault(
+        socket => Normalize(socket) == Normalize(path));
+
+    /// <exception cref="RuntimeException">Rejected: the task would get more access than its service allows</exception>
+    public ContainerSpec Redirect(ContainerSpec container, DockerSocketMode mode)
+    {
+        var binds = container.Mounts.Where(mount => mount.Type == MountType.Bind).ToArray();
+        if (mode == DockerSocketMode.ReadOnly && binds.FirstOrDefault(mount => Exposes(mount.Source)) is { } wide)
+            throw new RuntimeException(RuntimeFailure.Rejected, $"the Docker socket is to be read-only, but the mount "
+                + $"of {wide.Source} gives full access: mount only /var/run/docker.sock");
+        if (mode == DockerSocketMode.Engine || !binds.Any(mount => IsEngine(mount.Source)))
+            return container;
+        if (!AreAvailable)
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"the socket for tasks needs a shorter path than {Full}: start the daemon with a shorter --socket");
+        CopyPermissions();
+        var source = mode == DockerSocketMode.ReadOnly ? ReadOnly : Full;
+        return container with
+        {
+            Mounts =
+            [
+                .. container.Mounts.Select(mount =>
+                    mount.Type == MountType.Bind && IsEngine(mount.Source) ? mount with { Source = source } : mount),
+            ],
+        };
+    }
+
+    /// <summary>Tasks that run without root rely on the group of the engine's socket.</summary>
+    /// <exception cref="RuntimeException">Unavailable: the engine's socket is missing</exception>
+    public void CopyPermissions()
+    {
+        const uint ModeAndOwner = 0x1a;
+        if (LibC.statx(LibC.AT_FDCWD, Engine, 0, ModeAndOwner, out var status) != 0)
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"{Engine}: {new Win32Exception().Message}");
+        foreach (var path in new[] { Full, ReadOnly }.Where(File.Exists))
+            // Without root, the daemon keeps its own group and the narrow mode.
+            if (LibC.chown(path, uint.MaxValue, status.Group) == 0)
+                File.SetUnixFileMode(path, File.GetUnixFileMode(Engine));
+    }
+
+    private static string Normalize(string path) => ("/" + string.Join(
+            '/', path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part != ".")) + "/") switch
+    {
+        var full when full.StartsWith("/var/run/", StringComparison.Ordinal) => full["/var".Length..].TrimEnd('/'),
+        var full => full.TrimEnd('/'),
+    };
+
+    /// <summary>Whether a mount of this path contains a socket with full access.</summary>
+    private bool Exposes(string source) => Served(source) is { } socket
+        ? socket != ReadOnly
+        : new[] { Own, Full, Engine }.Any(
+            path => Normalize(path).StartsWith(Normalize(source) + "/", StringComparison.Ordinal));
+}

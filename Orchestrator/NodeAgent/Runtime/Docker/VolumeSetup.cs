@@ -1,0 +1,120 @@
+using System.Net;
+using Orchestrator.Core.Options;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>A mount of a named volume whose directory this daemon can reach.</summary>
+/// <param name="NeedsMode">it is new, and is to be writable for everyone</param>
+/// <param name="NeedsGroup">it is to be given to the task's file system group</param>
+internal sealed record HostVolume(Mount Mount, string Directory, bool NeedsMode, bool NeedsGroup = false);
+
+/// <summary>
+/// Sets the group and the mode of a task's volumes through their directories on the host. It makes no call for a task
+/// that needs neither these nor a subpath.
+/// </summary>
+internal sealed class VolumeSetup(EngineClient client)
+{
+    private static readonly TimeSpan CreationTimeout = TimeSpan.FromSeconds(50);
+
+    public static bool Matters(RuntimeTask task) => task.Container.Mounts.Any(mount => Matters(task, mount));
+
+    /// <summary>Before the container's creation. Creates missing volumes, as the engine would.</summary>
+    /// <returns>the volumes to set up; without those of plugins or with driver options, which are not mounted</returns>
+    /// <exception cref="RuntimeException">Rejected: a directory that must be changed is out of reach</exception>
+    public async Task<ImmutableArray<HostVolume>> LocateAsync(RuntimeTask task, CancellationToken ct)
+    {
+        var located = ImmutableArray.CreateBuilder<HostVolume>();
+        foreach (var mount in task.Container.Mounts.Where(one => Matters(task, one)))
+        {
+            var isChanged = NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount);
+            var volume = await FindOrCreateAsync(mount, ct);
+            if (volume is not { Driver: "local", Options: null or { Count: 0 } })
+            {
+                if (isChanged && !mount.IsScratch())
+                    task.Notify($"volume {EngineNames.Plain(mount.Source)} keeps its group and mode, because it has "
+                        + "driver options or another driver than local");
+            }
+            else if (Directory.Exists(volume.Mountpoint))
+                located.Add(new HostVolume(mount, volume.Mountpoint, NeedsMode(mount, volume),
+                    NeedsGroup(task, mount) || MustKeepGroup(task, mount, volume.Mountpoint)));
+            else if (isChanged)
+                throw new RuntimeException(RuntimeFailure.Rejected,
+                    $"cannot set the group or mode of volume {EngineNames.Plain(mount.Source)}: swarmnet cannot reach "
+                    + $"{volume.Mountpoint}: run it as root on the engine's host");
+        }
+        return located.ToImmutable();
+    }
+
+    /// <summary>After the container's creation, which gives an empty volume the image's owner and mode.</summary>
+    public static async Task ApplyAsync(RuntimeTask task, ImmutableArray<HostVolume> volumes, CancellationToken ct)
+    {
+        foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsMode))
+            Guard(mount, () => VolumeOwnership.MakeWorldWritable(directory));
+        foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsGroup))
+            await VolumeOwnership.GiveToGroupAsync(
+                directory, EngineNames.Plain(mount.Source), task.Privileges.FsGroup!.Value, ct);
+    }
+
+    private static bool Matters(RuntimeTask task, Mount mount) =>
+        mount is { Type: MountType.Volume, Source.Length: > 0 }
+        && (NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount) || SubpathMounts.IsSubpath(mount)
+            || task is { Pod: not null, Privileges.FsGroup: not null });
+
+    private static bool NeedsGroup(RuntimeTask task, Mount mount) =>
+        task.Privileges.FsGroup is not null && !mount.ReadOnly;
+
+    /// <summary>Even a read-only mount gives an empty volume the image's owner, undoing an earlier container's group.
+    /// </summary>
+    private static bool MustKeepGroup(RuntimeTask task, Mount mount, string directory)
+    {
+        var hasGroup = false;
+        if (task is { Pod: not null, Privileges.FsGroup: { } group })
+            Guard(mount, () => hasGroup = VolumeOwnership.IsEmptyWithGroup(directory, group));
+        return hasGroup;
+    }
+
+    /// <summary>The engine ignores the label for a volume that was created without it.</summary>
+    private static bool NeedsMode(Mount mount, Engine.VolumeResponse volume)
+    {
+        var isNew = false;
+        if (ContainerOptions.IsWorldWritable(mount)
+            && ContainerLabels.Find(volume.Labels, ContainerOptions.WorldWritableLabel) == "true")
+            Guard(mount, () => isNew = VolumeOwnership.IsNew(volume.Mountpoint));
+        return isNew;
+    }
+
+    private static void Guard(Mount mount, Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"cannot set the mode of volume {EngineNames.Plain(mount.Source)}: {e.Message}", e);
+        }
+    }
+
+    private async Task<Engine.VolumeResponse> FindOrCreateAsync(Mount mount, CancellationToken ct)
+    {
+        try
+        {
+            return await client.AskAsync(
+                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(mount.Source), token), ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            var wanted = new Engine.VolumesCreateParameters
+            {
+                Name = mount.Source,
+                Driver = mount.Volume?.Driver?.Name ?? "",
+                DriverOpts = mount.Volume?.Driver?.Options ?? StringMap.Empty,
+                Labels = mount.Volume?.Labels ?? StringMap.Empty,
+            };
+            return await client.AskAsync(
+                (docker, token) => docker.Volumes.CreateAsync(wanted, token), CreationTimeout, ct);
+        }
+    }
+}

@@ -1,0 +1,177 @@
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.Processes;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Creates the missing volume subpaths of a container when it starts, because an init container may create them first.
+/// An old engine would follow a link that a task has put in place of a subpath. It therefore gets a pin: a bind mount
+/// of the directory that this class has opened.
+/// </summary>
+/// <param name="root">
+/// holds a file for each such container, named by its id, and a tmpfs with the pins, named by its name. Pins show the
+/// data of volumes: nothing here may ever be deleted recursively
+/// </param>
+internal sealed class VolumeSubpaths(string root)
+{
+    private const UnixFileMode Passage = (UnixFileMode)0b111_001_001;
+
+    /// <summary>Outside the daemon's runtime directory, which systemd and the package delete recursively.</summary>
+    public static VolumeSubpaths Of(ClusterId cluster) => new($"/run/swarmnet-subpaths/{cluster}");
+
+    /// <summary>The containers that have subpaths.</summary>
+    public IEnumerable<string> ContainerIds =>
+        Directory.Exists(root) ? [.. Directory.EnumerateFiles(root).Select(path => Path.GetFileName(path))] : [];
+
+    public string PinsOf(string containerName) => Path.Combine(root, containerName);
+
+    /// <summary>Creates a container, and records its subpaths.</summary>
+    /// <param name="isEmulated">see <see cref="SubpathMounts"/></param>
+    /// <exception cref="RuntimeException">Rejected: the subpaths cannot be emulated</exception>
+    public async Task<string> CreateAsync(
+        RuntimeTask task, ImmutableArray<HostVolume> volumes, bool isEmulated, Func<Task<string>> create)
+    {
+        var mounts = task.Container.Mounts.Where(SubpathMounts.IsSubpath).ToArray();
+        var reached = volumes.Where(volume => SubpathMounts.IsSubpath(volume.Mount)).ToArray();
+        if (isEmulated && mounts.Except(reached.Select(volume => volume.Mount)).FirstOrDefault() is { } other)
+            throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {other.Target}: before Docker Engine 26, "
+                + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
+        if (reached.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
+            return await create();
+        var pins = isEmulated ? PinsOf(task.Name) : "";
+        try
+        {
+            Guard("prepare the subpaths", () => MakePlaceholders(pins, reached.Length));
+            var id = await create();
+            Guard("prepare the subpaths", () => Record(id, pins, reached));
+            return id;
+        }
+        catch
+        {
+            RemovePins(pins);
+            throw;
+        }
+    }
+
+    /// <summary>Before each start. Does nothing for a container without subpaths.</summary>
+    /// <exception cref="RuntimeException">Rejected: a subpath is invalid, or contains a link</exception>
+    public void Prepare(string containerId)
+    {
+        if (Load(containerId) is not { } record)
+            return;
+        var pins = record.Text("pins");
+        foreach (var (index, (volume, subpath)) in record.All("volume").Zip(record.All("subpath")).Index())
+            try
+            {
+                using var entry = VolumeEntry.OpenSubpath(volume, subpath);
+                if (pins.Length > 0)
+                    Pin(entry, $"{pins}/{index}");
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // A newer engine follows links within the volume, and reports its own errors.
+                if (pins.Length > 0)
+                    throw new RuntimeException(
+                        RuntimeFailure.Rejected, $"cannot mount volume subpath {subpath}: {e.Message}", e);
+            }
+    }
+
+    /// <summary>After the container was removed.</summary>
+    public void Release(string containerId)
+    {
+        if (Load(containerId) is not { } record)
+            return;
+        RemovePins(record.Text("pins"));
+        File.Delete(Path.Combine(root, containerId));
+    }
+
+    private FieldFile? Load(string containerId) =>
+        containerId.All(char.IsAsciiHexDigit) && Path.Combine(root, containerId) is var path && File.Exists(path)
+            ? FieldFile.Load(path)
+            : null;
+
+    /// <summary>
+    /// The engine requires the source of a bind mount to exist. An engine that cannot see this tmpfs could not see the
+    /// pins either, and then refuses the container instead of giving it an empty directory.
+    /// </summary>
+    private void MakePlaceholders(string pins, int count)
+    {
+        Directory.CreateDirectory(root, Passage);
+        if (pins.Length == 0)
+            return;
+        RemovePins(pins);
+        Directory.CreateDirectory(pins, Passage);
+        Check(LibC.mount("swarmnet", pins, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, "mode=700,size=64k"));
+        for (var index = 0; index < count; index++)
+            Directory.CreateDirectory($"{pins}/{index}");
+    }
+
+    private void Record(string containerId, string pins, HostVolume[] volumes)
+    {
+        for (var index = 0; pins.Length > 0 && index < volumes.Length; index++)
+            Directory.Delete($"{pins}/{index}");
+        var record = new FieldFile();
+        record.Add("pins", pins);
+        record.AddAll("volume", volumes.Select(volume => volume.Directory));
+        record.AddAll("subpath", volumes.Select(volume => volume.Mount.Volume!.Subpath));
+        record.Save(Path.Combine(root, containerId));
+    }
+
+    private static void Pin(VolumeEntry entry, string pin)
+    {
+        Unmount(pin);
+        if (Directory.Exists(pin))
+            Directory.Delete(pin);
+        File.Delete(pin);
+        if (entry.IsDirectory)
+            Directory.CreateDirectory(pin);
+        else
+            File.Open(pin, FileMode.CreateNew).Dispose();
+        if (LibC.mount(entry.HandlePath, pin, null, LibC.MS_BIND, null) == 0)
+            return;
+        var failure = new IOException(Errno.Message);
+        Unmount(Path.GetDirectoryName(pin)!); // nothing may start with the empty mount point
+        throw failure;
+    }
+
+    private static void RemovePins(string pins)
+    {
+        if (pins.Length == 0)
+            return;
+        Unmount(pins);
+        try
+        {
+            Directory.Delete(pins);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // It is gone already, or stays as an empty directory until the host restarts.
+        }
+    }
+
+    private static void Unmount(string path)
+    {
+        while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
+        {
+            // An interrupted attempt may have left a second mount.
+        }
+    }
+
+    private static void Check(int result)
+    {
+        if (result != 0)
+            throw new IOException(Errno.Message);
+    }
+
+    private static void Guard(string action, Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot {action} of the volumes: {e.Message}", e);
+        }
+    }
+}

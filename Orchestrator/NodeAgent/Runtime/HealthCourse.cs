@@ -1,0 +1,42 @@
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>
+/// What the answers of a task in a row come to, by Docker's rules: failures in the start period do not count, and one
+/// success ends the period. Pure.
+/// </summary>
+public sealed record HealthCourse(HealthCheck Rules, DateTimeOffset StartedAt)
+{
+    private const int DefaultRetries = 3;
+
+    public ContainerHealth Health { get; private init; } = ContainerHealth.Starting;
+
+    public bool HasSucceeded { get; private init; }
+
+    /// <summary>Consecutive successes that make it healthy.</summary>
+    public int RequiredSuccesses { get; init; } = 1;
+
+    /// <summary>The current run of successes, up to <see cref="RequiredSuccesses"/>.</summary>
+    public int Successes { get; private init; }
+
+    private int Failures { get; init; }
+
+    public bool IsInStartPeriod(DateTimeOffset now) => !HasSucceeded && now < StartedAt + Rules.StartPeriod;
+
+    public HealthCourse After(bool succeeded, DateTimeOffset now)
+    {
+        if (succeeded && Successes + 1 < RequiredSuccesses)
+            return this with { Successes = Successes + 1, Failures = 0 };
+        if (succeeded)
+            return this with
+            {
+                Health = ContainerHealth.Healthy, HasSucceeded = true, Successes = RequiredSuccesses, Failures = 0,
+            };
+        if (IsInStartPeriod(now))
+            return this with { Successes = 0 };
+        var isTooMuch = Failures + 1 >= (Rules.Retries > 0 ? Rules.Retries : DefaultRetries);
+        return this with
+        {
+            Health = isTooMuch ? ContainerHealth.Unhealthy : Health, Successes = 0, Failures = Failures + 1,
+        };
+    }
+}

@@ -1,0 +1,25 @@
+using System.ComponentModel;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>At a shutdown, systemd may signal tasks while the daemon is still watching them.</summary>
+internal static class HostShutdown
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+
+    public static async Task<bool> IsInProgressAsync(TimeProvider time, CancellationToken ct)
+    {
+        if (!Directory.Exists("/run/systemd/system"))
+            return false;
+        try
+        {
+            using var process = ChildProcess.Start(ChildProcess.Piped("systemctl", ["is-system-running"]));
+            return (await process.CaptureAsync("", Limit, time, ct))?.Output.Trim() == "stopping";
+        }
+        catch (Win32Exception)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,13 @@
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>A runtime whose containers are managed by a separate daemon, which can stop or hang.</summary>
+public interface IEngineRuntime
+{
+    /// <summary>Which of the containers have no process, according to the kernel. Needs no engine.</summary>
+    /// <returns>none when that cannot be determined</returns>
+    IReadOnlySet<string> FindDead(IEnumerable<string> containerIds);
+
+    /// <summary>Whether a shutdown of the engine may have ended the container.</summary>
+    /// <exception cref="RuntimeException">Unavailable: the engine is down, or is shutting down</exception>
+    Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct);
+}

@@ -1,0 +1,48 @@
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>A runtime whose tasks run from images.</summary>
+public interface IImageRuntime
+{
+    /// <summary>Null if the runtime does not manage its images.</summary>
+    IImageStore? Images { get; }
+}
+
+/// <summary>
+/// The images that swarmnet pulled or pushed to this node. Other images are never changed or removed. Every method
+/// throws <see cref="RuntimeException"/> when it fails.
+/// </summary>
+public interface IImageStore
+{
+    /// <summary>Newest first.</summary>
+    ImmutableArray<PushedImage> Pushed { get; }
+
+    /// <summary>Where the engine stores images and containers; empty until it has responded.</summary>
+    ImmutableArray<string> Directories { get; }
+
+    /// <summary>Called after <see cref="Pushed"/> may have changed.</summary>
+    Action Changed { get; set; }
+
+    /// <summary>Counts the lowest layers that a transfer of the image may omit.</summary>
+    Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct);
+
+    /// <summary>Stores the whole image or nothing.</summary>
+    /// <returns>false if layers were omitted and the engine refused the transfer</returns>
+    /// <param name="hasRoom">asked before each layer, with the bytes that the engine is still going to write</param>
+    Task<bool> ImportAsync(ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct);
+
+    /// <param name="scratch">an empty, seekable file, which must stay open while the result is in use</param>
+    Task<ImageExport> ExportAsync(string image, Stream scratch, CancellationToken ct);
+
+    /// <summary>For a few seconds, tasks that need the image are rejected instead of waiting for it.</summary>
+    void Reject(string image, string reason);
+
+    Task UntagAsync(string tag, CancellationToken ct);
+
+    /// <summary>Removes unneeded images, oldest first.</summary>
+    /// <param name="shouldRemove">asked before each removal, with whether the image was pushed</param>
+    Task<ImageReply> PruneAsync(
+        IEnumerable<string> needed, TimeSpan minAge, Func<bool, bool> shouldRemove, CancellationToken ct);
+}
+
+/// <param name="Encode">returns the transfer that omits the given number of lowest layers</param>
+public sealed record ImageExport(ImmutableArray<string> Layers, Func<int, IEnumerable<ReadOnlyMemory<byte>>> Encode);

@@ -1,0 +1,26 @@
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>A runtime that has named volumes.</summary>
+public interface IVolumeRuntime
+{
+    /// <summary>The host directory with the volume's data; null if the volume is missing or has another id.</summary>
+    /// <exception cref="RuntimeException">Rejected: the daemon cannot reach the data as a directory</exception>
+    Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct);
+
+    /// <summary>Creates an empty local volume with the id as its label, unless it exists with that id.</summary>
+    /// <returns>the host directory for its data</returns>
+    /// <exception cref="RuntimeException">Rejected: another volume has the name</exception>
+    Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct);
+
+    /// <summary>The name of a running container that mounts the volume, even one that is no task; null if none does.
+    /// </summary>
+    Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct);
+
+    /// <summary>Deletes the volume and the stopped task containers that hold it. Succeeds if it is gone.</summary>
+    /// <exception cref="RuntimeException">Rejected: a retry will not help</exception>
+    Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct);
+
+    /// <summary>Calls back whenever a named volume is created or removed. Ends when the connection is lost.</summary>
+    /// <exception cref="RuntimeException">the engine is unreachable</exception>
+    Task WatchVolumesAsync(Action changed, CancellationToken ct);
+}

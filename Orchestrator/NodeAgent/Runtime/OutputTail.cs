@@ -1,0 +1,40 @@
+using System.Text;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>The end of what a command writes, to tell why it failed. Any thread may add to it.</summary>
+internal sealed class OutputTail
+{
+    /// <summary>In bytes.</summary>
+    public const int Most = 256;
+
+    private readonly Lock _gate = new();
+    private byte[] _kept = [];
+
+    /// <summary>The last line that says anything.</summary>
+    public string Text
+    {
+        get
+        {
+            lock (_gate)
+                return Encoding.UTF8.GetString(_kept).ReplaceLineEndings("\n").Trim().Split('\n')[^1].Trim();
+        }
+    }
+
+    public void Add(ReadOnlySpan<byte> written)
+    {
+        lock (_gate)
+        {
+            byte[] all = [.. _kept, .. written[^Math.Min(written.Length, Most)..]];
+            _kept = all[^Math.Min(all.Length, Most)..];
+        }
+    }
+
+    /// <summary>Until its end.</summary>
+    public async Task AddAllAsync(Stream output, CancellationToken ct)
+    {
+        var buffer = new byte[4096];
+        while (await output.ReadAsync(buffer, ct) is var count and > 0)
+            Add(buffer.AsSpan(0, count));
+    }
+}

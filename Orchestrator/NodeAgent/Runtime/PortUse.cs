@@ -1,0 +1,38 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>Whether a port of this host can be had.</summary>
+internal static class PortUse
+{
+    /// <summary>Both cannot be there at once if their numbers are the same.</summary>
+    internal static bool Overlap(PortConfig one, PortConfig other) => one.Protocol == other.Protocol
+        && (one.HostIp.Length == 0 || other.HostIp.Length == 0 || one.HostIp == other.HostIp);
+
+    internal static bool IsFree(PortConfig port)
+    {
+        if (port.Protocol == PortProtocol.Sctp)
+            return true;
+        try
+        {
+            using var socket = Open(port.Protocol);
+            socket.Bind(new IPEndPoint(AddressOf(port), (int)port.Published));
+            if (port.Protocol == PortProtocol.Tcp)
+                socket.Listen(1);
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>A socket of both kinds of addresses.</summary>
+    internal static Socket Open(PortProtocol protocol) => protocol == PortProtocol.Udp
+        ? new Socket(AddressFamily.InterNetworkV6, SocketType.Dgram, ProtocolType.Udp) { DualMode = true }
+        : new Socket(AddressFamily.InterNetworkV6, SocketType.Stream, ProtocolType.Tcp) { DualMode = true };
+
+    private static IPAddress AddressOf(PortConfig port) =>
+        port.HostIp.Length == 0 ? IPAddress.IPv6Any : IPAddress.Parse(port.HostIp).MapToIPv6();
+}

@@ -1,0 +1,90 @@
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// Which control group hierarchies of this host may be written: both versions, and hosts where none may.
+/// </summary>
+internal sealed class CgroupHost
+{
+    private const string Parent = "swarmnet";
+    private const int Writable = 2; // W_OK
+    private static readonly string[] Wanted = ["memory", "cpu", "cpuacct", "pids"];
+
+    private readonly ImmutableArray<string> _bases;
+
+    private CgroupHost(ImmutableArray<string> bases) => _bases = bases;
+
+    /// <summary>The groups of one task, as a plan names them.</summary>
+    internal ImmutableArray<string> GroupsOf(TaskId task) => [.. _bases.Select(root => $"{root}/{task.Value}")];
+
+    /// <summary>Names the limits that nothing here would enforce.</summary>
+    internal IEnumerable<string> Unenforced(ResourceLimits limits)
+    {
+        if (limits.MemoryBytes > 0 && !Has("memory"))
+            yield return "memory";
+        if (limits.NanoCpus > 0 && !Has("cpu"))
+            yield return "CPU";
+        if (limits.Pids > 0 && !Has("pids"))
+            yield return "process";
+    }
+
+    internal static CgroupHost Detect() => Detect("/sys/fs/cgroup", TasksScope.TryOpen);
+
+    /// <param name="openScope">given the mount, a group that systemd leaves to us; null: there is none</param>
+    internal static CgroupHost Detect(string mount, Func<string, string?> openScope)
+    {
+        if (!File.Exists($"{mount}/cgroup.controllers"))
+            return new CgroupHost(Separate(mount));
+        return new CgroupHost(openScope(mount) is { } scope && TryPassOn(scope) ? [":" + scope] : Unified(mount));
+    }
+
+    private bool Has(string controller) => _bases.Any(root =>
+        root.StartsWith(controller + ":", StringComparison.Ordinal)
+        || (root[0] == ':' && Controllers($"{root[1..]}/cgroup.controllers").Contains(controller)));
+
+    private static ImmutableArray<string> Unified(string mount)
+    {
+        var root = $"{mount}/{Parent}";
+        if (!TryCreate(root))
+            return [];
+        TryPassOn(mount);
+        TryPassOn(root);
+        return [":" + root];
+    }
+
+    /// <summary>Makes what limits tasks work in the groups below.</summary>
+    private static bool TryPassOn(string group)
+    {
+        var all = true;
+        foreach (var controller in Controllers($"{group}/cgroup.controllers").Intersect(Wanted))
+            all &= TaskCgroup.TryWrite($"{group}/cgroup.subtree_control", "+" + controller);
+        return all;
+    }
+
+    private static ImmutableArray<string> Separate(string mount)
+    {
+        var bases = ImmutableArray.CreateBuilder<string>();
+        foreach (var controller in Wanted)
+            if (File.Exists($"{mount}/{controller}/tasks") && TryCreate($"{mount}/{controller}/{Parent}"))
+                bases.Add($"{controller}:{mount}/{controller}/{Parent}");
+        return bases.ToImmutable();
+    }
+
+    private static string[] Controllers(string file) =>
+        ProcFiles.TryRead(file).Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
+
+    private static bool TryCreate(string directory)
+    {
+        try
+        {
+            // The directory may exist already, left by a daemon that ran as root.
+            Directory.CreateDirectory(directory);
+            return LibC.access(directory, Writable) == 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}

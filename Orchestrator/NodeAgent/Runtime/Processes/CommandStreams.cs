@@ -1,0 +1,81 @@
+using System.ComponentModel;
+using System.Text;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// The descriptors between an <see cref="AccessHelper"/> and its command: a pseudo-terminal or three pipes. The
+/// helper's ends are closed when it exits.
+/// </summary>
+internal sealed class CommandStreams
+{
+    private const nuint SetWindowSize = 0x5414;
+    private const uint SameGroup = uint.MaxValue;
+
+    private readonly string? _terminal;
+    private readonly int[] _commandEnds = [];
+
+    /// <param name="owner">of the command's ends, so that it can open <c>/dev/stdout</c>; null: this user</param>
+    internal CommandStreams(bool isTerminal, uint? owner)
+    {
+        if (isTerminal)
+        {
+            Input = Check(LibC.posix_openpt(LibC.O_RDWR | LibC.O_NOCTTY | LibC.O_CLOEXEC));
+            Outputs = [Input];
+            var name = new byte[64];
+            Check(LibC.unlockpt(Input));
+            Check(-LibC.ptsname_r(Input, name, (nuint)name.Length));
+            _terminal = Encoding.ASCII.GetString(name, 0, Array.IndexOf(name, (byte)0));
+            if (owner is { } user)
+                Check(LibC.lchown(_terminal, user, SameGroup));
+            return;
+        }
+        var (input, output, error) = (Pipe(owner), Pipe(owner), Pipe(owner));
+        (Input, Outputs, _commandEnds) = (input[1], [output[0], error[0]], [input[0], output[1], error[1]]);
+    }
+
+    internal int Input { get; }
+
+    /// <summary>Standard output, then standard error unless this is a terminal.</summary>
+    internal ImmutableArray<int> Outputs { get; }
+
+    /// <inheritdoc cref="Spawner.Start(ProcessPlan, int, int)"/>
+    internal int Start(ProcessPlan command)
+    {
+        if (_terminal is not null)
+            return Spawner.StartOnTerminal(command, _terminal);
+        var pid = Spawner.Start(command, _commandEnds);
+        foreach (var end in _commandEnds)
+            _ = LibC.close(end);
+        return pid;
+    }
+
+    /// <summary>A terminal has no end of input: its user types Ctrl-D.</summary>
+    internal void CloseInput()
+    {
+        if (_terminal is null)
+            _ = LibC.close(Input);
+    }
+
+    internal void Resize(int columns, int rows)
+    {
+        if (_terminal is not null)
+            _ = LibC.ioctl(Input, SetWindowSize, [.. Bytes(rows), .. Bytes(columns), 0, 0, 0, 0]);
+
+        static byte[] Bytes(int count) => BitConverter.GetBytes((ushort)count);
+    }
+
+    private static int[] Pipe(uint? owner)
+    {
+        var ends = new int[2];
+        Check(LibC.pipe2(ends, LibC.O_CLOEXEC));
+        if (owner is { } user)
+            Check(LibC.fchown(ends[0], user, SameGroup));
+        return ends;
+    }
+
+    private static int Check(int result) => result >= 0
+        ? result
+        : throw new Win32Exception($"cannot create the command's streams: {Errno.Message}");
+}

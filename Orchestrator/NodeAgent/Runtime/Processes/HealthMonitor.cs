@@ -1,0 +1,141 @@
+using System.Collections.Concurrent;
+using System.ComponentModel;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// The health checks of this node's running tasks, and their last results. Not kept on disk: after a restart of the
+/// daemon a task is "starting" until its next check.
+/// </summary>
+internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsyncDisposable
+{
+    private readonly ConcurrentDictionary<string, WatchedContainer> _entries = new(StringComparer.Ordinal);
+
+    /// <summary>Adds the health to what was seen; begins and ends the checks with the task.</summary>
+    internal ContainerObservation Complete(ProcessPlan plan, ContainerObservation seen)
+    {
+        if (plan.HealthTest.IsEmpty)
+            return seen;
+        if (seen.State != ContainerState.Running)
+            return seen with { Health = Forget(seen.ContainerId) ?? ContainerHealth.Starting };
+        var entry = _entries.GetOrAdd(seen.ContainerId, static _ => new WatchedContainer());
+        entry.Begin(ending => new HealthProbe(plan, seen.Pid, time).RunAsync(
+            seen.StartedAt ?? time.GetUtcNow(), health => Report(seen.ContainerId, entry, health), ending));
+        return seen with { Health = entry.Health };
+    }
+
+    internal ContainerHealth? Forget(string containerId)
+    {
+        if (!_entries.TryGetValue(containerId, out var entry))
+            return null;
+        entry.End();
+        return entry.Health;
+    }
+
+    internal async Task RemoveAsync(string containerId)
+    {
+        if (_entries.TryRemove(containerId, out var entry))
+            await entry.DisposeAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var entry in _entries.Values)
+            await entry.DisposeAsync();
+    }
+
+    private void Report(string containerId, WatchedContainer entry, ContainerHealth health)
+    {
+        if (entry.Health == health)
+            return;
+        entry.Health = health;
+        feed.Announce(containerId);
+    }
+
+    private sealed class WatchedContainer : IAsyncDisposable
+    {
+        private readonly CancellationTokenSource _ending = new();
+        private readonly Lock _gate = new();
+        private Task? _loop;
+        private bool _ended;
+
+        internal ContainerHealth Health { get; set; } = ContainerHealth.Starting;
+
+        internal void Begin(Func<CancellationToken, Task> loop)
+        {
+            lock (_gate)
+                if (!_ended)
+                    _loop ??= loop(_ending.Token);
+        }
+
+        internal void End()
+        {
+            lock (_gate)
+            {
+                if (_ended)
+                    return;
+                _ended = true;
+                _ending.CancelSoon();
+            }
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            End();
+            try
+            {
+                await (_loop ?? Task.CompletedTask);
+            }
+            catch (OperationCanceledException)
+            {
+                // It was asked to.
+            }
+
+            _ending.Dispose();
+        }
+    }
+}
+
+/// <summary>Runs one task's health check.</summary>
+/// <param name="pid">of the task</param>
+internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time)
+{
+    private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DefaultStartInterval = TimeSpan.FromSeconds(5);
+
+    private readonly TaskCommand _command = new(plan, pid);
+
+    /// <summary>Until cancelled.</summary>
+    internal async Task RunAsync(DateTimeOffset startedAt, Action<ContainerHealth> report, CancellationToken ct)
+    {
+        var health = plan.Health;
+        var course = new HealthCourse(health, startedAt);
+        while (true)
+        {
+            var pause = course.IsInStartPeriod(time.GetUtcNow())
+                ? Or(health.StartInterval, DefaultStartInterval)
+                : Or(health.Interval, DefaultInterval);
+            await LongWait.DelayAsync(pause, time, ct);
+            course = course.After(await SucceedsAsync(ct), time.GetUtcNow());
+            report(course.Health);
+        }
+    }
+
+    private async Task<bool> SucceedsAsync(CancellationToken ct)
+    {
+        ImmutableArray<string> command = plan.HealthTest is ["CMD-SHELL", var line]
+            ? ["/bin/sh", "-c", line]
+            : plan.HealthTest[1..];
+        try
+        {
+            var limit = LongWait.Capped(Or(plan.Health.Timeout, DefaultInterval));
+            return (await _command.RunAsync(command, limit, time, ct)).ExitCode == 0;
+        }
+        catch (Exception e) when (e is Win32Exception or IOException)
+        {
+            return false;
+        }
+    }
+
+    private static TimeSpan Or(TimeSpan value, TimeSpan otherwise) => value > TimeSpan.Zero ? value : otherwise;
+}

@@ -1,0 +1,66 @@
+using System.Net;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>A program binds its own ports: here they are only chosen, and refused when another holds them.</summary>
+internal static class HostPorts
+{
+    private const int Attempts = 64;
+
+    /// <param name="wanted">as published; 0 = pick one</param>
+    /// <param name="taken">promised to other tasks, which may not have bound them yet</param>
+    /// <exception cref="RuntimeException">Rejected: a port is in use</exception>
+    internal static ImmutableArray<PortConfig> Assign(
+        ImmutableArray<PortConfig> wanted, IReadOnlyCollection<PortConfig> taken)
+    {
+        var ports = ImmutableArray.CreateBuilder<PortConfig>(wanted.Length);
+        foreach (var port in wanted)
+        {
+            var others = taken.Concat(ports).Where(other => PortUse.Overlap(port, other))
+                .Select(other => other.Published).ToHashSet();
+            var chosen = port with { Published = port.Published == 0 ? Pick(port, others) : port.Published };
+            if (others.Contains(chosen.Published) || !PortUse.IsFree(chosen))
+                throw new RuntimeException(
+                    RuntimeFailure.Rejected,
+                    $"port {chosen.Published}/{Name(port.Protocol)} is already in use on this host");
+            ports.Add(chosen);
+        }
+
+        return ports.MoveToImmutable();
+    }
+
+    /// <summary><c>PORT</c> is the first port's number; every port has a variable named by its target,
+    /// and its address when it is not to listen on all of them.</summary>
+    internal static IEnumerable<string> Variables(ImmutableArray<PortConfig> ports)
+    {
+        if (!ports.IsEmpty)
+            yield return $"PORT={ports[0].Published}";
+        foreach (var port in ports)
+        {
+            yield return $"SWARMNET_PORT_{port.Target}={port.Published}";
+            if (port.HostIp.Length > 0)
+                yield return $"SWARMNET_ADDRESS_{port.Target}={port.HostIp}";
+        }
+    }
+
+    private static uint Pick(PortConfig port, HashSet<uint> others)
+    {
+        for (var i = 0; i < Attempts; i++)
+        {
+            using var socket = PortUse.Open(port.Protocol);
+            socket.Bind(new IPEndPoint(IPAddress.IPv6Any, 0));
+            if (socket.LocalEndPoint is IPEndPoint { Port: > 0 } bound && !others.Contains((uint)bound.Port))
+                return (uint)bound.Port;
+        }
+
+        throw new RuntimeException(RuntimeFailure.Rejected,
+            $"there is no free {Name(port.Protocol)} port on this host");
+    }
+
+    private static string Name(PortProtocol protocol) => protocol switch
+    {
+        PortProtocol.Tcp => "tcp",
+        PortProtocol.Udp => "udp",
+        PortProtocol.Sctp => "sctp",
+    };
+}

@@ -1,0 +1,33 @@
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>A host directory that a task sees at another path.</summary>
+/// <param name="Target">absolute and normalized</param>
+internal sealed record MountPlan(string Source, string Target)
+{
+    private const int Fields = 6;
+
+    internal bool ReadOnly { get; init; }
+
+    /// <summary>Relative to <see cref="Source"/>; a missing one is created as a directory.</summary>
+    internal string Subpath { get; init; } = "";
+
+    /// <summary>The engine name of a named volume; empty for other directories.</summary>
+    internal string Volume { get; init; } = "";
+
+    /// <summary>The id that the volume had when the task was prepared.</summary>
+    internal string VolumeId { get; init; } = "";
+
+    /// <summary>The path is the directory or lies below it. Both must be normalized.</summary>
+    internal static bool IsWithin(string path, string directory) =>
+        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
+
+    internal IEnumerable<string> ToFields() => [Source, Target, ReadOnly ? "ro" : "rw", Subpath, Volume, VolumeId];
+
+    internal static ImmutableArray<MountPlan> Read(ImmutableArray<string> fields) => fields.IsEmpty ? [] :
+    [
+        .. fields.Chunk(Fields).Select(one => new MountPlan(one[0], one[1])
+        {
+            ReadOnly = one[2] == "ro", Subpath = one[3], Volume = one[4], VolumeId = one[5],
+        }),
+    ];
+}

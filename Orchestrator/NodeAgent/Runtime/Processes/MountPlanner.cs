@@ -1,0 +1,130 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>Turns the mounts of a process task into host directories.</summary>
+internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver states)
+{
+    /// <summary>Root runs programs from these in the task's mount namespace before it switches the user.</summary>
+    private static readonly ImmutableArray<string> SystemDirectories =
+    [
+        "/", "/bin", "/dev", "/etc", "/lib", "/lib64", "/sbin", "/usr", "/usr/bin", "/usr/lib", "/usr/lib64",
+        "/usr/sbin",
+    ];
+
+    /// <summary>Creates nothing, so that a rejected task leaves no volume.</summary>
+    /// <exception cref="RuntimeException">Rejected: unsupported; NotYet: a volume or its owner is missing</exception>
+    internal ImmutableArray<MountPlan> Plan(RuntimeTask task)
+    {
+        ImmutableArray<MountPlan> own = [.. task.Container.Mounts.Select((mount, i) => Plan(task, mount, i))];
+        if (!own.IsEmpty && LibC.geteuid() != 0)
+            Unsupported.Reject("cannot give a task mounts: swarmnet does not run as root on this node");
+        volumes.Require(task);
+        var shared = task.Shared.Where(source => source.Dependency.Volumes).SelectMany(MountsOf);
+        return [.. own.Concat(shared).DistinctBy(mount => mount.Target)];
+    }
+
+    /// <summary>Creates the task's missing volumes. The task's directory must exist.</summary>
+    /// <param name="account">null: root</param>
+    /// <param name="isInUse">a running task mounts the volume of this name</param>
+    internal void Create(
+        RuntimeTask task, ImmutableArray<MountPlan> mounts, HostAccount? account, Func<string, bool> isInUse)
+    {
+        foreach (var (mount, plan) in task.Container.Mounts.Join(
+            mounts, mount => Normalized(mount.Target), plan => plan.Target, (mount, plan) => (mount, plan)))
+        {
+            if (mount.Type != MountType.Volume)
+                continue;
+            var isNew = !Directory.Exists(plan.Source);
+            if (plan.Volume.Length == 0)
+                ProcessVolumes.CreateData(plan.Source);
+            else
+                volumes.Create(plan.Volume, plan.VolumeId);
+            if (isNew && ContainerOptions.IsWorldWritable(mount))
+                VolumeOwnership.MakeWorldWritable(plan.Source);
+            if (plan.ReadOnly)
+                continue;
+            var group = task.Privileges.FsGroup;
+            if (account is not null && IsUnclaimed(plan, isInUse))
+                TaskFolder.Give(
+                    plan.Source, account.User, (uint?)group ?? account.Group, File.GetUnixFileMode(plan.Source));
+            if (group is not null)
+                VolumeOwnership.GiveToGroup(plan.Source, mount.Source, group.Value, CancellationToken.None);
+        }
+    }
+
+    /// <summary>The slow part of <see cref="Create"/>, which can run while other tasks are prepared.</summary>
+    internal async Task GiveExistingToGroupAsync(RuntimeTask task, CancellationToken ct)
+    {
+        if (task.Privileges.FsGroup is not { } group)
+            return;
+        foreach (var plan in Plan(task).Where(plan => !plan.ReadOnly && volumes.Find(plan.Volume) is not null))
+            await VolumeOwnership.GiveToGroupAsync(plan.Source, EngineNames.Plain(plan.Volume), group, ct);
+    }
+
+    /// <summary>A user who has data in the volume, or is about to write some, keeps it.</summary>
+    private bool IsUnclaimed(MountPlan plan, Func<string, bool> isInUse) =>
+        !Directory.EnumerateFileSystemEntries(plan.Source).Any()
+        && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsAwaited(plan)));
+
+    /// <summary>All containers of a pod are prepared before the first one starts.</summary>
+    private bool IsAwaited(MountPlan plan) => states.All().Any(other =>
+        other.Space.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
+        && states.Observe(other).State == ContainerState.Created);
+
+    private MountPlan Plan(RuntimeTask task, Mount mount, int index)
+    {
+        if (ProblemOf(mount) is { } problem)
+            Unsupported.Reject($"mount at {mount.Target}: {problem}");
+        var plan = new MountPlan(mount.Source, Normalized(mount.Target))
+        {
+            ReadOnly = mount.ReadOnly, Subpath = mount.Volume?.Subpath ?? "",
+        };
+        if (mount.Type == MountType.Bind)
+            return plan;
+        if (mount.Source.Length == 0)
+            return plan with { Source = Path.Combine(states.At(task.TaskId.Value).Path, $"volume.{index}") };
+        return plan with
+        {
+            Source = volumes.DataOf(mount.Source),
+            Volume = mount.Source,
+            VolumeId = volumes.Find(mount.Source)?.Id
+                ?? mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId) ?? "",
+        };
+    }
+
+    private static string? ProblemOf(Mount mount) => mount switch
+    {
+        { Type: MountType.Tmpfs } => NeedsDocker("tmpfs mounts"),
+        { Volume.Driver: { Name: not ("" or "local") } or { Options.IsEmpty: false } } and { Type: MountType.Volume } =>
+            NeedsDocker("volume drivers or driver options"),
+        { Bind: { Propagation: not ("" or "rprivate" or "rslave") } or { NonRecursive: true } }
+            or { Bind: { ReadOnlyForceRecursive: true } or { CreateMountpoint: true } } => NeedsDocker("bind options"),
+        { Type: MountType.Bind } when !mount.Source.StartsWith('/') || !Directory.Exists(mount.Source) =>
+            $"there is no directory {mount.Source} on this host",
+        _ when !mount.Target.StartsWith('/') || $"{mount.Target}{mount.Volume?.Subpath}".Contains('\0') =>
+            "the target must be an absolute path",
+        _ when Normalized(mount.Target) is var target && (SystemDirectories.Contains(target)
+            || MountPlan.IsWithin(target, "/proc") || MountPlan.IsWithin(target, "/sys")) =>
+            "a process task needs the host's files there: choose another target",
+        { Volume.Subpath: var subpath } when subpath.StartsWith('/') || subpath.Split('/').Contains("..") =>
+            $"the subpath {subpath} must be relative, without \"..\"",
+        _ => null,
+    };
+
+    private IEnumerable<MountPlan> MountsOf(SharedSource source) =>
+        states.Plan(source.TaskId.Value)?.Space.Mounts
+            .Select(mount => mount with { ReadOnly = mount.ReadOnly || source.Dependency.ReadOnly })
+        ?? throw new RuntimeException(
+            RuntimeFailure.NotYet,
+            $"waiting for {source.Dependency.Service} to run on this node: this task shares its "
+            + source.Dependency.What);
+
+    private static string NeedsDocker(string what) =>
+        $"the process runtime does not support {what}; start Docker on this node for containers";
+
+    private static string Normalized(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+}

@@ -1,0 +1,211 @@
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// Reads a container spec as one for a process. The image names a program of this host; <c>swarmnet</c> names this
+/// binary.
+/// </summary>
+internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost cgroups, HostAccounts accounts)
+{
+    private const string SelfImage = "swarmnet";
+    private const long LeastMemory = 6 << 20;
+
+    /// <exception cref="RuntimeException">Rejected: the task cannot run as it asks to on this host</exception>
+    internal ProcessPlan Plan(RuntimeTask task, SpacePlan space, ImmutableArray<PortConfig> ports)
+    {
+        var spec = task.Container;
+        Unsupported.Check(spec, space);
+        Unsupported.Check(task.Privileges, spec.Profiles);
+        CheckLimits(task.Limits);
+        var account = Account(spec);
+        var env = Environment(task, account, ports);
+        var directory = Directory(spec, space);
+        var prefix = Prefix(spec, account);
+        var logs = LogLimits.From(task.LogDriver);
+        return new ProcessPlan
+        {
+            TaskId = task.TaskId,
+            ClusterId = task.ClusterId,
+            Argv = [.. prefix, .. Program(spec, PathOf(env), directory, space)],
+            PrefixLength = prefix.Length,
+            Env = env,
+            Directory = directory,
+            Cgroups = cgroups.GroupsOf(task.TaskId),
+            Limits = task.Limits,
+            OomScoreAdj = spec.OomScoreAdj,
+            LogBytes = logs.Bytes,
+            LogFiles = logs.Files,
+            StopSignal = StopSignal(spec.StopSignal),
+            Ports = ports,
+            HealthTest = HealthTest(spec.Health, space),
+            Health = (spec.Health ?? new HealthCheck()) with { Test = [] },
+            Space = space,
+        };
+    }
+
+    internal static string PathOf(ImmutableArray<string> env) =>
+        env.LastOrDefault(variable =>
+            variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
+
+    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SpacePlan space)
+    {
+        ImmutableArray<string> words = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
+        if (spec.Command.IsEmpty || words.IsEmpty)
+        {
+            var name = ProgramPath.FromImage(spec.Image);
+            words = [name == SelfImage ? options.SelfPath : name, .. spec.Args];
+        }
+
+        if (words.Any(word => word.Contains('\0')))
+            Unsupported.Reject("an argument contains a NUL byte");
+        // Only the task can see a program in one of its volumes.
+        var program = words[0].Contains('/') && Path.GetFullPath(words[0], directory) is var full
+            && space.Mounts.Any(mount => MountPlan.IsWithin(full, mount.Target))
+                ? full
+                : ProgramPath.Find(words[0], path, directory);
+        if (program is null)
+            Unsupported.Reject(
+                $"no such program: {words[0]} (the process runtime treats the image name as a program on the host; "
+                + "start Docker to run containers)");
+        return [program!, .. words[1..]];
+    }
+
+    /// <returns>null: the daemon's own, for whom nothing is switched</returns>
+    /// <exception cref="RuntimeException">Rejected: there is no such user, or the daemon may not switch</exception>
+    internal HostAccount? Account(ContainerSpec spec)
+    {
+        if (spec.User.Length == 0 && spec.Groups.IsEmpty)
+            return null;
+        var account = accounts.Find(spec.User.Length == 0 ? $"{LibC.geteuid()}" : spec.User, spec.Groups);
+        if (LibC.geteuid() == 0)
+            return account;
+        if (account.User != LibC.geteuid() || !spec.Groups.IsEmpty)
+            Unsupported.Reject($"cannot run a task as user {spec.User}: swarmnet does not run as root on this node");
+        return null;
+    }
+
+    private ImmutableArray<string> Environment(RuntimeTask task, HostAccount? account, ImmutableArray<PortConfig> ports)
+    {
+        var merged = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        string[] first =
+        [
+            $"PATH={ProgramPath.Default}",
+            $"HOME={account?.Home ?? accounts.HomeOf(LibC.geteuid())}",
+            $"SWARMNET_TASK_ID={task.TaskId}",
+            $"SWARMNET_TASK_NAME={task.Name}",
+            $"SWARMNET_SERVICE_NAME={task.ServiceName}",
+            .. FolderVariables(task.Files),
+            .. task.Privileges.ServiceAccount is { } folder ? folder.Variables(folder.FilesPath) : [],
+        ];
+        var listening = HostPorts.Variables([.. ports, .. task.OwnPorts.Select(Own)]);
+        foreach (var variable in first.Concat(listening).Concat(task.Container.Env))
+        {
+            var split = variable.IndexOf('=', StringComparison.Ordinal);
+            if (variable.Contains('\0') || split == 0)
+                Unsupported.Reject("an environment variable has no name or contains a NUL byte");
+            if (split > 0)
+                merged[variable[..split]] = variable[(split + 1)..];
+        }
+
+        // Leftovers are recognized by it.
+        merged["SWARMNET_TASK_ID"] = task.TaskId.Value;
+        return [.. merged.Select(pair => $"{pair.Key}={pair.Value}")];
+    }
+
+    /// <summary>Services of systemd find theirs by the second name.</summary>
+    private static IEnumerable<string> FolderVariables(TaskFolder? files)
+    {
+        if (files is { Secrets.IsEmpty: false })
+        {
+            yield return $"SWARMNET_SECRETS={files.SecretsPath}";
+            yield return $"CREDENTIALS_DIRECTORY={files.SecretsPath}";
+        }
+        if (files is { Configs.IsEmpty: false })
+            yield return $"SWARMNET_CONFIGS={files.ConfigsPath}";
+    }
+
+    /// <summary>The task listens on the very port that its users know inside.</summary>
+    private static PortConfig Own(PortConfig port) => port with { Published = port.Target, HostIp = "" };
+
+    private static string Directory(ContainerSpec spec, SpacePlan space)
+    {
+        var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
+        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || space.Mounts.Any(mount =>
+            MountPlan.IsWithin(directory, mount.Target) || MountPlan.IsWithin(mount.Target, directory))))
+            Unsupported.Reject($"there is no directory {directory} on this host (an absolute path is needed)");
+        return directory;
+    }
+
+    /// <summary>
+    /// The standard tools (util-linux) change user and limits of themselves, then become the program.
+    /// </summary>
+    private static ImmutableArray<string> Prefix(ContainerSpec spec, HostAccount? account)
+    {
+        var prefix = ImmutableArray.CreateBuilder<string>();
+        if (!spec.Ulimits.IsEmpty)
+        {
+            prefix.Add(Tool("prlimit", "ulimits"));
+            prefix.AddRange(spec.Ulimits.Select(limit =>
+                $"--{Ulimit(limit.Name)}={Bound(limit.Soft)}:{Bound(limit.Hard)}"));
+            prefix.Add("--");
+        }
+
+        if (spec.NoNewPrivileges)
+            prefix.AddRange(Tool("setpriv", "NoNewPrivileges"), "--no-new-privs", "--");
+        if (account is not null)
+            prefix.AddRange(SwitchTo(account));
+        return prefix.ToImmutable();
+    }
+
+    /// <summary><see cref="TaskAccount"/> reads the account back from these words.</summary>
+    internal static ImmutableArray<string> SwitchTo(HostAccount account) =>
+    [
+        Tool("setpriv", "a user"), $"--reuid={account.User}", $"--regid={account.Group}",
+        $"--groups={string.Join(',', account.Groups)}", "--",
+    ];
+
+    private static string Ulimit(string name)
+    {
+        if (name.Length == 0 || !name.All(char.IsAsciiLetterLower))
+            Unsupported.Reject($"unknown ulimit {name}");
+        return name;
+    }
+
+    private static string Bound(long value) => value < 0 ? "unlimited" : value.ToString();
+
+    private static string Tool(string name, string what)
+    {
+        var tool = ProgramPath.Find(name, ProgramPath.Default, "/");
+        if (tool is null)
+            Unsupported.Reject(
+                $"the process runtime needs {name} (package util-linux) on this host to give a task {what}");
+        return tool!;
+    }
+
+    private static int StopSignal(string name)
+    {
+        var signal = SignalNames.Parse(name.Length == 0 ? "SIGTERM" : name);
+        if (signal is null)
+            Unsupported.Reject($"unknown signal {name}");
+        return signal!.Value;
+    }
+
+    private static ImmutableArray<string> HealthTest(HealthCheck? health, SpacePlan space)
+    {
+        var test = health?.Test ?? [];
+        if (test is not ([] or ["NONE", ..] or ["CMD", _, ..] or ["CMD-SHELL", _]))
+            Unsupported.Reject($"invalid health check {test[0]}: use NONE, or CMD or CMD-SHELL with a command");
+        if (test is [] or ["NONE", ..])
+            return [];
+        if (!space.IsHost)
+            Tool(SpaceEntry.Program, "a health check in its namespaces");
+        return test;
+    }
+
+    private static void CheckLimits(ResourceLimits limits)
+    {
+        if (limits.MemoryBytes is > 0 and < LeastMemory)
+            Unsupported.Reject("the memory limit of a task must be at least 6 MiB");
+    }
+}

@@ -1,0 +1,304 @@
+using System.ComponentModel;
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// The runtime of a host without Docker: a task is a process group of its own under a <see cref="Shim"/>. All memory is
+/// in the tasks' directories; this object may be dropped and made anew at any moment.
+/// </summary>
+public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
+{
+    private readonly ProcessRuntimeOptions _options;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly ProcessObserver _states;
+    private readonly SpacePlanner _spaces;
+    private readonly ProcessVolumes _volumes;
+    private readonly MountPlanner _mounts;
+    private readonly TaskEnding _ending;
+    private readonly ChangeFeed _feed;
+    private readonly HealthMonitor _health;
+    private readonly ShimLauncher _launcher;
+    private readonly Lazy<CgroupHost> _cgroups = new(() => CgroupHost.Detect());
+    private readonly TaskGates _gates = new();
+    private readonly SemaphoreSlim _planning = new(1);
+    private int _warned;
+
+    public ProcessRuntime(ProcessRuntimeOptions options, TimeProvider time, ILogger log)
+    {
+        (_options, _time, _log) = (options, time, log);
+        _states = new ProcessObserver(options);
+        _spaces = new SpacePlanner(_states);
+        _volumes = new ProcessVolumes(options.VolumeRoot, time);
+        _mounts = new MountPlanner(_volumes, _states);
+        _ending = new TaskEnding(_states, time);
+        _feed = new ChangeFeed(options.Root, time);
+        _health = new HealthMonitor(_feed, time);
+        _launcher = new ShimLauncher(options, time);
+    }
+
+    public string Kind => "process";
+
+    internal ProcessTaskAccess Access => new(_options, _states);
+
+    public Task<NodeDescription> DescribeAsync(CancellationToken ct) =>
+        Task.FromResult(HostInventory.Describe() with { Volumes = Inventory() });
+
+    public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
+    {
+        Invariant.Require(task.ClusterId == _options.ClusterId, "tasks come from this node's cluster");
+        var given = task;
+        task = PodProcesses.AsTask(task);
+        var id = task.TaskId.Value;
+        await _mounts.GiveExistingToGroupAsync(task, ct);
+
+        // One at a time: two tasks must not be promised the same port.
+        await _planning.WaitAsync(ct);
+        try
+        {
+            if (_states.Plan(id) is not null)
+                return id;
+            Warn(task.Limits);
+            var ports = new PodProcesses(_states).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
+            var space = _spaces.Plan(task) with { Mounts = _mounts.Plan(task) };
+            var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
+            var plan = PodProcesses.WithOwner(planner.Plan(task, space, ports), given);
+            var account = planner.Account(task.Container);
+            task.Files?.GiveTo(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
+            task.Files?.AllowExecution();
+            task.Privileges.ServiceAccount?.GiveTo(account?.User ?? LibC.geteuid());
+            var directory = _states.At(id);
+            Directory.CreateDirectory(
+                directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            Directory.CreateDirectory(TaskDirectory.MarkDirectory(_options.Root));
+            if (!space.Hosts.IsEmpty)
+                WriteHosts(directory, space);
+            _mounts.Create(task, space.Mounts, account, IsInUse);
+            plan.Save(directory.SpecFile);
+            return id;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable,
+                $"cannot save the state of task {id}: {e.Message}", e);
+        }
+        finally
+        {
+            _planning.Release();
+        }
+    }
+
+    public async Task StartAsync(string containerId, CancellationToken ct)
+    {
+        using var gate = await _gates.EnterAsync(containerId, ct);
+        var plan = _states.Require(containerId);
+        var seen = _states.Observe(plan);
+        if (seen.State == ContainerState.Created)
+        {
+            _spaces.RequireOwner(plan.Space);
+            _volumes.Verify(plan.Space.Mounts);
+            var complaint = await _launcher.LaunchAsync(_states.At(containerId), plan, ct);
+            seen = _states.Observe(plan);
+            if (seen.State == ContainerState.Created)
+                throw new RuntimeException(RuntimeFailure.Unavailable,
+                    $"the supervisor of the task did not start: {complaint}");
+            Started(containerId, seen.Pid);
+        }
+
+        if (seen is { State: ContainerState.Exited, StartedAt: null, Error.Length: > 0 })
+            throw new RuntimeException(RuntimeFailure.Rejected, seen.Error);
+        _health.Complete(plan, seen);
+    }
+
+    public async Task RestartAsync(string containerId, CancellationToken ct)
+    {
+        using (await _gates.EnterAsync(containerId, ct))
+            if (_states.Require(containerId) is var plan && _states.Observe(plan).State == ContainerState.Exited)
+            {
+                await _health.RemoveAsync(containerId);
+                await _ending.WaitForShimAsync(plan, ct);
+                TaskEnding.KillLeftovers(plan);
+                new PodProcesses(_states).Reset(containerId);
+            }
+        await StartAsync(containerId, ct);
+    }
+
+    public async Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct)
+    {
+        // A start under way comes first; the grace period itself holds up nobody.
+        (await _gates.EnterAsync(containerId, ct)).Dispose();
+        if (_states.Plan(containerId) is { } plan)
+            await _ending.StopAsync(plan, grace, ct);
+    }
+
+    public async Task RemoveAsync(string containerId, CancellationToken ct)
+    {
+        using var gate = await _gates.EnterAsync(containerId, ct);
+        if (_states.Plan(containerId) is not { } plan)
+            return;
+        await _health.RemoveAsync(containerId);
+        await _ending.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
+        TaskEnding.KillLeftovers(plan);
+        await _ending.WaitForShimAsync(plan, ct);
+        var directory = _states.At(containerId);
+        try
+        {
+            // First what makes it a task: a removal that is cut short leaves nothing that could be taken for one.
+            File.Delete(directory.SpecFile);
+            Directory.Delete(directory.Path, recursive: true);
+            File.Delete(directory.MarkFile);
+        }
+        catch (IOException e)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot remove {directory.Path}: {e.Message}", e);
+        }
+    }
+
+    public async Task<CommandEnd> ExecuteAsync(
+        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
+    {
+        var plan = _states.Require(containerId);
+        var seen = _states.Observe(plan);
+        if (seen.State != ContainerState.Running)
+            throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
+        try
+        {
+            return await new TaskCommand(plan, seen.Pid).RunAsync(command, LongWait.Capped(limit), _time, ct);
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot run {command[0]}: {e.Message}", e);
+        }
+    }
+
+    public Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
+        Task.FromResult(_states.Plan(containerId) is { } plan ? Observe(plan) : null);
+
+    public Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct) =>
+        Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _states.All().Select(Observe)]);
+
+    /// <remarks>The ids of a pod's members begin with the task's.</remarks>
+    public Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct) =>
+        Task.FromResult<IReadOnlyList<ContainerObservation>>(
+            [.. _states.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);
+
+    public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
+    {
+        var sweep = new TaskSweep(_states, Observe);
+        await foreach (var change in _feed.WatchAsync(_options.SweepPeriod, sweep.Changed, ct))
+            yield return change;
+    }
+
+    public IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct)
+    {
+        var directory = _states.At(container.ContainerId);
+        return new ProcessLogReader(directory, HasEnded, _time).ReadAsync(options, ct);
+
+        bool HasEnded() =>
+            _states.Plan(container.ContainerId) is not { } plan || _states.Observe(plan).State == ContainerState.Exited;
+    }
+
+    public Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
+    {
+        var plan = _states.Require(containerId);
+        var run = RunRecord.Load(_states.At(containerId).RunFile);
+        return Task.FromResult(TaskUsage.Read(plan, run));
+    }
+
+    /// <summary>Nothing here knows networks but the tasks' own namespaces.</summary>
+    public Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) => Task.CompletedTask;
+
+    public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
+        Task.FromResult<NetworkId?>(null);
+
+    public Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(
+        OnDisk(() => volume.Matches(_volumes.Find(volume.EngineName)) ? _volumes.DataOf(volume.EngineName) : null));
+
+    public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(
+        OnDisk(() => volume.Matches(_volumes.Create(volume.EngineName, volume.Id))
+            ? _volumes.DataOf(volume.EngineName)
+            : throw new RuntimeException(
+                RuntimeFailure.Rejected, $"another volume named {volume.EngineName} exists on this node")));
+
+    public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
+        Task.FromResult(OnDisk(() => UserOf(volume.EngineName)?.Owner.Value));
+
+    public async Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct)
+    {
+        try
+        {
+            if (volume.Matches(_volumes.Find(volume.EngineName)))
+            {
+                if (IsInUse(volume.EngineName))
+                    throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
+                _volumes.Detach(volume.EngineName);
+            }
+            await Task.Run(_volumes.DeleteDetached, ct).WaitAsync(ct);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot delete the volume's files: {e.Message}", e);
+        }
+    }
+
+    public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
+
+    /// <summary>The tasks go on; only the health checks end.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _health.DisposeAsync();
+        _planning.Dispose();
+    }
+
+    private VolumeInventory? Inventory() =>
+        OnDisk(_volumes.List) is { IsEmpty: false } volumes ? new VolumeInventory { Volumes = volumes } : null;
+
+    private bool IsInUse(string volume) => UserOf(volume) is not null;
+
+    private ProcessPlan? UserOf(string volume) => _states.All().FirstOrDefault(plan =>
+        plan.Space.Mounts.Any(mount => mount.Volume == volume)
+        && _states.Observe(plan).State == ContainerState.Running);
+
+    private static T OnDisk<T>(Func<T> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot access the volumes: {e.Message}", e);
+        }
+    }
+
+    private static void WriteHosts(TaskDirectory directory, SpacePlan space)
+    {
+        File.WriteAllLines(directory.HostsFile, space.Hosts);
+        File.SetUnixFileMode(
+            directory.HostsFile,
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+    }
+
+    private ContainerObservation Observe(ProcessPlan plan) => _health.Complete(plan, _states.Observe(plan));
+
+    private List<PortConfig> PortsInUse() =>
+        [.. _states.All().Where(plan => _states.Observe(plan).State != ContainerState.Exited)
+            .SelectMany(plan => plan.Ports)];
+
+    private void Warn(ResourceLimits limits)
+    {
+        var unenforced = string.Join(", ", _cgroups.Value.Unenforced(limits));
+        if (unenforced.Length > 0 && Interlocked.Exchange(ref _warned, 1) == 0)
+            Unenforced(unenforced);
+    }
+
+    [LoggerMessage(LogLevel.Information, "Started task {TaskId} as process {Pid}")]
+    private partial void Started(string taskId, int pid);
+
+    [LoggerMessage(LogLevel.Warning,
+        "Tasks run without their {Limits} limits: this host's cgroups are not writable (logged only once)")]
+    private partial void Unenforced(string limits);
+}

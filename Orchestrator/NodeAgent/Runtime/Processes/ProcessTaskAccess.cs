@@ -1,0 +1,70 @@
+using System.Buffers.Binary;
+using System.ComponentModel;
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.TaskAccess;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>Starts an <see cref="AccessHelper"/> for each command or copy, and connects the client to it.</summary>
+internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessObserver states) : ITaskAccess
+{
+    public Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct) =>
+        RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
+
+    public Task CopyAsync(string containerId, CopyStreamRequest request, Stream client, CancellationToken ct) =>
+        RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
+
+    public Task<int> FindProcessAsync(string containerId, CancellationToken ct) =>
+        Task.FromResult(AccessHelper.RequireRun(states.At(containerId)).Pid);
+
+    private async Task RunHelperAsync(string containerId, byte[] request, Stream client, CancellationToken ct)
+    {
+        states.Require(containerId);
+        using var helper = Start(states.At(containerId));
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var complaint = helper.Errors.ReadToEndAsync(life.Token);
+        var input = SendAsync(request, client, helper.Input, life.Token);
+        try
+        {
+            await helper.Output.BaseStream.CopyToAsync(client, ct);
+            await helper.WaitForExitAsync(ct);
+            if (helper.ExitCode != 0)
+                throw new InvalidOperationException(
+                    $"the helper for task {containerId} exited with code {helper.ExitCode}: {await complaint}");
+            await input;
+        }
+        finally
+        {
+            // The helper ends its command when its input is closed, and needs no supervision for that.
+            await life.CancelAsync();
+            await Task.WhenAll(input, complaint).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>The request travels through the pipe, because arguments are visible to every user.</summary>
+    private static async Task SendAsync(byte[] request, Stream client, Stream helper, CancellationToken ct)
+    {
+        await using (helper)
+        {
+            var length = new byte[sizeof(int)];
+            BinaryPrimitives.WriteInt32BigEndian(length, request.Length);
+            await helper.WriteAsync((byte[])[.. length, .. request], ct);
+            await client.CopyToAsync(helper, ct);
+        }
+    }
+
+    private ChildProcess Start(TaskDirectory directory)
+    {
+        var start = ShimLauncher.StartInfo(options.SelfPath, AccessHelper.Command, directory);
+        // A large directory tree needs more memory than a supervisor may use.
+        start.Environment.Remove("DOTNET_GCHeapHardLimit");
+        try
+        {
+            return ChildProcess.Start(start);
+        }
+        catch (Win32Exception e)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot start {options.SelfPath}: {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using System.Text;
+using Orchestrator.NodeAgent.Runtime.Docker;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// The named volumes of a host without Docker. Each is a directory with the file <c>id</c> and the data in
+/// <c>_data</c>. It exists only while <c>_data</c> does, so that a crash leaves no partial volume.
+/// </summary>
+internal sealed class ProcessVolumes(string root, TimeProvider time)
+{
+    private const int MaxNameLength = 255;
+    private const int MaxIdLength = 16;
+    private const string Data = "_data";
+    private const string IdFile = "id";
+    private const string RemovedPrefix = ".removed-";
+
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private const UnixFileMode DataMode = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.GroupExecute
+        | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+
+    private readonly Lock _gate = new();
+    private readonly Signal _changed = new(time);
+
+    /// <exception cref="RuntimeException">Rejected: the name is invalid</exception>
+    internal string DataOf(string name) => IsName(name)
+        ? Path.Combine(root, name, Data)
+        : throw new RuntimeException(
+            RuntimeFailure.Rejected,
+            $"invalid volume name {name}: use at most {MaxNameLength} letters, digits, \"_\", \".\" and \"-\", and "
+            + "start with a letter or digit");
+
+    internal EngineVolume? Find(string name)
+    {
+        if (!IsName(name) || !Directory.Exists(DataOf(name)))
+            return null;
+        var id = ReadId(name);
+        return new EngineVolume
+        {
+            Name = name, Id = id.Length <= MaxIdLength ? id : "", IsLocal = true,
+            Identity = VolumeIdentityFile.Read(DataOf(name)),
+        };
+    }
+
+    internal ImmutableArray<EngineVolume> List() => !Directory.Exists(root) ? [] : VolumeIdentityFile.WithinLimit(
+    [
+        .. Directory.EnumerateDirectories(root).Select(path => Path.GetFileName(path)).Where(VolumeInventory.CanList)
+            .Select(Find).OfType<EngineVolume>()
+            .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
+            .Take(VolumeInventory.MaxVolumes),
+    ]);
+
+    /// <exception cref="RuntimeException">NotYet: a volume with the task's data is missing</exception>
+    internal void Require(RuntimeTask task)
+    {
+        foreach (var volume in task.RequiredVolumes)
+            if (Find(volume.EngineName) is var found && !volume.Matches(found))
+            {
+                _changed.Set();
+                throw new RuntimeException(
+                    RuntimeFailure.NotYet, EngineVolumes.MissingText(volume, task.NodeId, found));
+            }
+    }
+
+    /// <exception cref="RuntimeException">Rejected: a volume is no longer the one that was planned</exception>
+    internal void Verify(ImmutableArray<MountPlan> mounts)
+    {
+        foreach (var mount in mounts)
+            if (mount.Volume.Length > 0 && Find(mount.Volume)?.Id != mount.VolumeId)
+                Unsupported.Reject(
+                    $"volume {EngineNames.Plain(mount.Volume)} was deleted on this node after the task was prepared");
+    }
+
+    /// <returns>the volume of this name, which keeps its id if it existed</returns>
+    internal EngineVolume Create(string name, string id)
+    {
+        var path = Path.GetDirectoryName(DataOf(name))!;
+        lock (_gate)
+        {
+            if (Find(name) is { } found)
+                return found;
+            Directory.CreateDirectory(root, OwnerOnly);
+            DurableFile.FlushDirectory(Path.GetDirectoryName(root)!);
+            // The data directory makes it a volume, so it comes last.
+            Directory.CreateDirectory(path, OwnerOnly);
+            DurableFile.Replace(Path.Combine(path, IdFile), Encoding.UTF8.GetBytes(id));
+            CreateData(DataOf(name));
+            DurableFile.FlushDirectory(path);
+            DurableFile.FlushDirectory(root);
+        }
+        _changed.Set();
+        return new EngineVolume { Name = name, Id = id, IsLocal = true };
+    }
+
+    internal static void CreateData(string path)
+    {
+        Directory.CreateDirectory(path);
+        File.SetUnixFileMode(path, DataMode); // whatever the daemon's umask
+    }
+
+    /// <summary>Makes the volume disappear at once. <see cref="DeleteDetached"/> frees its space.</summary>
+    internal void Detach(string name)
+    {
+        lock (_gate)
+        {
+            Directory.Move(Path.Combine(root, name), Path.Combine(root, RemovedPrefix + Path.GetRandomFileName()));
+            DurableFile.FlushDirectory(root);
+        }
+        _changed.Set();
+    }
+
+    internal void DeleteDetached()
+    {
+        if (Directory.Exists(root))
+            foreach (var path in Directory.GetDirectories(root, $"{RemovedPrefix}*"))
+                Directory.Delete(path, recursive: true);
+    }
+
+    internal async Task WatchAsync(Action changed, CancellationToken ct)
+    {
+        while (true)
+        {
+            await _changed.WaitAsync(ct);
+            changed();
+        }
+    }
+
+    /// <summary>A volume that was created by hand has no id.</summary>
+    private string ReadId(string name)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(root, name, IdFile)).Trim();
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return "";
+        }
+    }
+
+    private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength
+        && char.IsAsciiLetterOrDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
+}

@@ -1,0 +1,66 @@
+using System.Diagnostics;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>Starts the shim of a task.</summary>
+internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider time)
+{
+    private const int LongestComplaint = 4096;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly byte[] Go = [(byte)'g'];
+
+    /// <summary>
+    /// A small heap, no diagnostics server, no tiers of compilation and no profiling: about 5 MB of memory of its own
+    /// for each task; the other 25 MB of its resident set are the binary's pages, which all shims share.
+    /// </summary>
+    private static readonly (string Name, string Value)[] Settings =
+    [
+        ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCHeapHardLimit", "2000000"),
+        ("DOTNET_GCgen0size", "80000"), ("DOTNET_TieredCompilation", "0"), ("DOTNET_TieredPGO", "0"),
+        ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
+    ];
+
+    /// <summary>Completes when the shim has started the task or has failed to: its files tell which.</summary>
+    /// <returns>what the shim complained of; empty as a rule</returns>
+    /// <exception cref="RuntimeException">the task cannot join its networks; it was not started</exception>
+    internal async Task<string> LaunchAsync(TaskDirectory directory, ProcessPlan plan, CancellationToken ct)
+    {
+        using var patience = new CancellationTokenSource(Patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        using var process = ChildProcess.Start(StartInfo(options.SelfPath, "task-shim", directory));
+        try
+        {
+            // The shim closes both when the task runs; it writes nothing more unless it crashes.
+            var complaint = ReadAsync(process.Errors, either.Token);
+            if (await process.Output.ReadLineAsync(either.Token) is { } thread)
+            {
+                patience.CancelAfter(Timeout.InfiniteTimeSpan);
+                await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Space.Attachments, ct);
+                patience.CancelAfter(Patience);
+                // The shim waits for this byte, and exits if its input is closed without it.
+                await process.Input.WriteAsync(Go, either.Token);
+            }
+            await process.Output.ReadToEndAsync(either.Token);
+            return await complaint;
+        }
+        catch (IOException)
+        {
+            return "the supervisor of the task was killed"; // before it read the byte
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return $"the supervisor of the task did not respond within {Patience.TotalSeconds} seconds";
+        }
+    }
+
+    private static async Task<string> ReadAsync(StreamReader errors, CancellationToken ct)
+    {
+        var text = new char[LongestComplaint];
+        return new string(text, 0, await errors.ReadBlockAsync(text, ct)).Trim();
+    }
+
+    internal static ProcessStartInfo StartInfo(string program, string command, TaskDirectory directory) =>
+        ChildProcess.Helper(
+            program, [command, directory.Path], Settings, Environment.GetEnvironmentVariable("DOTNET_ROOT"));
+}

@@ -1,0 +1,97 @@
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>Decides whose network a task gets on a host without containers.</summary>
+internal sealed class SpacePlanner(ProcessObserver states)
+{
+    private const string AddressWord = "addr@";
+
+    /// <exception cref="RuntimeException">
+    /// Rejected: this host cannot give it; NotYet: it is another task's, which is not there yet
+    /// </exception>
+    internal SpacePlan Plan(RuntimeTask task)
+    {
+        var shared = task.Shared.FirstOrDefault(source => source.Dependency.Network);
+        if (shared is not null)
+            return OfOther(shared);
+        if (!task.Networks.IsEmpty)
+            return Joined(task);
+        return task.NodeNetwork switch
+        {
+            NodeNetworks.None => Alone(task),
+            NodeNetworks.Bridge => throw Refused(
+                "the bridge network requires Docker, but this node runs tasks as plain processes: use "
+                + "an overlay network"),
+            _ => SpacePlan.OfHost,
+        };
+    }
+
+    /// <exception cref="RuntimeException">NotYet: the task whose network it is does not run</exception>
+    internal void RequireOwner(SpacePlan space)
+    {
+        if (space.Kind == SpaceKind.Shared
+            && (states.Plan(space.Owner) is not { } owner || states.Observe(owner).State != ContainerState.Running))
+            throw new RuntimeException(
+                RuntimeFailure.NotYet,
+                $"waiting for task {space.Owner} to run on this node: this task shares its network");
+    }
+
+    private SpacePlan OfOther(SharedSource shared)
+    {
+        var owner = states.Plan(shared.TaskId.Value) ?? throw new RuntimeException(
+            RuntimeFailure.NotYet,
+            $"waiting for {shared.Dependency.Service} to run on this node: this task "
+            + $"shares its {shared.Dependency.What}");
+        return owner.Space.Kind switch
+        {
+            SpaceKind.Host => SpacePlan.OfHost,
+            SpaceKind.Shared => owner.Space,
+            _ => new SpacePlan(SpaceKind.Shared) { Owner = owner.TaskId.Value },
+        };
+    }
+
+    private static SpacePlan Joined(RuntimeTask task)
+    {
+        var foreign = task.Networks.FirstOrDefault(network => network.ForeignDriver.Length > 0);
+        if (foreign is not null)
+            throw Refused(
+                $"network {foreign.Name} uses the Docker driver {foreign.ForeignDriver}, but this node runs tasks as "
+                + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
+        RequireRoot("networks");
+        var addresses = task.Networks.Select(network => network.Attachment.Split(' ')
+            .FirstOrDefault(word => word.StartsWith(AddressWord, StringComparison.Ordinal))?[AddressWord.Length..]);
+        return new SpacePlan(SpaceKind.Joined)
+        {
+            Attachments = [.. task.Networks.Select(network => network.Attachment)],
+            ResolverFile = task.ResolverFile,
+            Hosts = Hosts(task, addresses.FirstOrDefault(address => address is not null)),
+        };
+    }
+
+    private static SpacePlan Alone(RuntimeTask task)
+    {
+        RequireRoot("a network of its own");
+        return new SpacePlan(SpaceKind.Alone) { Hosts = Hosts(task, address: null) };
+    }
+
+    /// <summary>
+    /// As in a container. The host's own file would hide services behind names that it has, and call the task by an
+    /// address of the host.
+    /// </summary>
+    private static ImmutableArray<string> Hosts(RuntimeTask task, string? address) =>
+    [
+        "127.0.0.1 localhost",
+        "::1 localhost ip6-localhost ip6-loopback",
+        $"{address ?? "127.0.1.1"} {Environment.MachineName}",
+        .. task.Container.Hosts,
+    ];
+
+    private static void RequireRoot(string what)
+    {
+        if (LibC.geteuid() != 0)
+            throw Refused($"cannot give a task {what}: swarmnet does not run as root on this node");
+    }
+
+    private static RuntimeException Refused(string message) => new(RuntimeFailure.Rejected, message);
+}

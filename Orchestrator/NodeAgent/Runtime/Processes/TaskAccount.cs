@@ -1,0 +1,40 @@
+using System.ComponentModel;
+using System.Globalization;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>The user of a task, which its plan records as the last <c>setpriv</c> call before the program.</summary>
+internal static class TaskAccount
+{
+    /// <summary>The program, three options and <c>--</c>.</summary>
+    private const int SwitchWords = 5;
+
+    /// <returns>null: the daemon's own</returns>
+    internal static HostAccount? Of(ProcessPlan plan) =>
+        plan.Argv[..plan.PrefixLength] is [.., var user, var group, var groups, "--"]
+        && user.StartsWith("--reuid=", StringComparison.Ordinal)
+            ? new HostAccount(Numbers(user)[0], Numbers(group)[0]) { Groups = Numbers(groups) }
+            : null;
+
+    /// <summary>The words before the task's program, for another user.</summary>
+    internal static ImmutableArray<string> PrefixFor(ProcessPlan plan, HostAccount account) =>
+    [
+        .. plan.Argv[..(plan.PrefixLength - (Of(plan) is null ? 0 : SwitchWords))],
+        .. ProcessPlanner.SwitchTo(account),
+    ];
+
+    /// <summary>Changes the user of all threads of this process, permanently.</summary>
+    internal static void Become(HostAccount? account)
+    {
+        if (account is not null && (LibC.setgroups((nuint)account.Groups.Length, account.Groups.AsSpan()) < 0
+            || LibC.setgid(account.Group) < 0 || LibC.setuid(account.User) < 0))
+            throw new Win32Exception($"cannot become the task's user: {Errno.Message}");
+    }
+
+    private static ImmutableArray<uint> Numbers(string option) =>
+    [
+        .. option.Split('=')[1].Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Select(number => uint.Parse(number, CultureInfo.InvariantCulture)),
+    ];
+}

@@ -1,0 +1,42 @@
+using System.Diagnostics;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>Runs a command on the host, in a task's network, environment, directory and user.</summary>
+/// <param name="pid">of the task</param>
+internal sealed class TaskCommand(ProcessPlan plan, int pid)
+{
+    /// <summary>With all that it has started, it is killed when it takes longer.</summary>
+    /// <exception cref="System.ComponentModel.Win32Exception">there is no such program</exception>
+    internal async Task<CommandEnd> RunAsync(
+        ImmutableArray<string> command, TimeSpan limit, TimeProvider time, CancellationToken ct)
+    {
+        using var mounts = plan.Space.IsHost ? null : TaskSpace.OpenTrustedMounts(pid);
+        using var process = ChildProcess.Start(StartInfo(command, mounts));
+        var output = new OutputTail();
+        var code = await process.RunAsync("", ReadAsync, limit, time, ct);
+        return new CommandEnd(code, output.Text);
+
+        Task ReadAsync(CancellationToken token) => Task.WhenAll(
+            output.AddAllAsync(process.Output.BaseStream, token), output.AddAllAsync(process.Errors.BaseStream, token));
+    }
+
+    private ProcessStartInfo StartInfo(ImmutableArray<string> command, SafeFileHandle? mounts)
+    {
+        var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
+        var entry = plan.Space.IsHost ? [] : SpaceEntry.Into(pid, mounts, plan.Directory);
+        ImmutableArray<string> words = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
+        var start = ChildProcess.Piped(words[0], words[1..]);
+        start.WorkingDirectory = plan.Space.IsHost ? plan.Directory : "/";
+        start.Environment.Clear();
+        foreach (var variable in plan.Env)
+            if (variable.IndexOf('=', StringComparison.Ordinal) is var split and > 0)
+                start.Environment[variable[..split]] = variable[(split + 1)..];
+
+        // What a command leaves behind is not the task's to be recognized by.
+        start.Environment.Remove("SWARMNET_TASK_ID");
+        return start;
+    }
+}

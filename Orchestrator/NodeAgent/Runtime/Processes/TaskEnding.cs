@@ -1,0 +1,87 @@
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>Ends tasks, with their shim's help or, when that was killed, without.</summary>
+internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
+{
+    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>
+    /// The kernel and the shim need moments to end what was killed; more means a process that hangs in the kernel.
+    /// </summary>
+    private static readonly TimeSpan KillPatience = TimeSpan.FromSeconds(20);
+
+    /// <summary>A shim on a full disk exits only when its directory is removed.</summary>
+    private static readonly TimeSpan ShimExitTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Signal, grace, SIGKILL; completes when the task has ended.</summary>
+    internal async Task StopAsync(ProcessPlan plan, TimeSpan grace, CancellationToken ct)
+    {
+        if (!IsRunning(plan))
+            return;
+        if (Signal(plan, plan.StopSignal) && await EndsWithinAsync(() => IsRunning(plan), grace, ct))
+            return;
+        Kill(plan);
+        if (!await EndsWithinAsync(() => IsRunning(plan), KillPatience, ct))
+            throw new RuntimeException(
+                RuntimeFailure.Unavailable, $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
+    }
+
+    /// <summary>The shim writes its last file after the task has ended. A removal before that would leak it.</summary>
+    internal Task WaitForShimAsync(ProcessPlan plan, CancellationToken ct) =>
+        RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { } run
+            ? EndsWithinAsync(() => run.ShimLives, ShimExitTimeout, ct)
+            : Task.CompletedTask;
+
+    /// <summary>
+    /// Kills the task's group; the shim then kills the rest. Without a shim, everything that is known to be the task's.
+    /// </summary>
+    internal void Kill(ProcessPlan plan)
+    {
+        Signal(plan, LibC.SIGKILL);
+        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { ShimLives: false })
+            KillLeftovers(plan);
+    }
+
+    /// <summary>
+    /// What still runs of a task whose shim is gone: members of its control groups, and who carries its id in its
+    /// environment.
+    /// </summary>
+    internal static void KillLeftovers(ProcessPlan plan)
+    {
+        var cgroup = new TaskCgroup(plan.Cgroups);
+        cgroup.Kill();
+        var mark = $"SWARMNET_TASK_ID={plan.TaskId}";
+        foreach (var entry in ProcFiles.All())
+            if (ProcFiles.TryRead($"/proc/{entry.Pid}/environ").Split('\0').Contains(mark))
+                _ = LibC.kill(entry.Pid, LibC.SIGKILL);
+        cgroup.Remove();
+    }
+
+    private bool Signal(ProcessPlan plan, int signal)
+    {
+        // Checked right before: a pid that now belongs to another process must not get the signal.
+        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is not { TaskLives: true } run)
+            return true;
+        if (LibC.kill(-run.Pid, signal) == 0 || Errno.Last == Errno.ESRCH)
+            return true;
+        throw new RuntimeException(
+            RuntimeFailure.Unavailable, $"cannot signal task {plan.TaskId}: {Errno.Message}");
+    }
+
+    private bool IsRunning(ProcessPlan plan) => states.Observe(plan).State == ContainerState.Running;
+
+    private async Task<bool> EndsWithinAsync(Func<bool> isRunning, TimeSpan limit, CancellationToken ct)
+    {
+        var begin = time.GetTimestamp();
+        while (isRunning())
+        {
+            if (time.GetElapsedTime(begin) >= limit)
+                return false;
+            await Task.Delay(Glance, time, ct);
+        }
+
+        return true;
+    }
+}

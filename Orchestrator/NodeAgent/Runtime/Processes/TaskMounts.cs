@@ -1,0 +1,192 @@
+using System.ComponentModel;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// Mounts a task's directories in the calling thread's own mount namespace. A missing target is never created on the
+/// host: its nearest existing ancestor is shadowed by a tmpfs, into which the ancestor's entries are bound.
+/// </summary>
+internal sealed class TaskMounts(TaskDirectory directory)
+{
+    private const int MaxShadowedEntries = 10_000;
+
+    /// <summary>The flags that <c>statvfs</c> and <c>mount</c> share: ro, nosuid, nodev, noexec.</summary>
+    private const uint Restrictions = LibC.MS_RDONLY | LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC;
+
+    /// <summary>Their content is the task's, so no link in them is followed.</summary>
+    private readonly List<string> _targets = [];
+
+    /// <summary>Directories that exist only in this namespace.</summary>
+    private readonly HashSet<string> _private = new(StringComparer.Ordinal);
+
+    /// <summary>Shadows that become read-only, so that a write which the host would never see fails.</summary>
+    private readonly List<SafeFileHandle> _sealed = [];
+
+    private readonly List<SafeFileHandle> _handles = [];
+
+    /// <exception cref="Win32Exception">a mount failed</exception>
+    internal void Apply(ImmutableArray<MountPlan> mounts)
+    {
+        try
+        {
+            // Opened first, because a mount may hide the data directory.
+            var home = PathOf(Keep(FileCalls.OpenRoot(directory.Path)));
+            var sources = mounts.OrderBy(mount => mount.Target.Count(c => c == '/'))
+                .Select(mount => (Mount: mount, Source: OpenSource(mount))).ToList();
+            foreach (var (mount, source) in sources)
+                Attach(mount, PathOf(source), home);
+            foreach (var shadow in _sealed)
+                Restrict(PathOf(shadow), LibC.MS_RDONLY);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new Win32Exception(0, $"cannot mount the task's volumes: {e.Message}");
+        }
+        finally
+        {
+            _handles.ForEach(handle => handle.Dispose());
+        }
+    }
+
+    private SafeFileHandle OpenSource(MountPlan mount)
+    {
+        var handle = Keep(FileCalls.OpenRoot(mount.Source));
+        var names = Names(mount.Subpath);
+        for (var i = 0; i < names.Length; i++)
+        {
+            var path = $"{PathOf(handle)}/{names[i]}";
+            var isFile = i == names.Length - 1 && FileCalls.Stat(path, followsLink: false)?.Kind == PathKind.File;
+            handle = OpenOrCreate(handle, names[i], isFile, $"the subpath {mount.Subpath}");
+        }
+        return handle;
+    }
+
+    /// <summary>The mount is completed at a private path, because the task can rename what is in its volumes.</summary>
+    private void Attach(MountPlan mount, string source, string home)
+    {
+        var isFile = !Directory.Exists(source);
+        var point = OpenMountPoint(mount.Target, isFile, home);
+        var stage = CreateEntry(isFile ? $"{home}/stage.file" : $"{home}/stage", isFile);
+        Mount(source, stage, LibC.MS_BIND | LibC.MS_REC, $"mount {mount.Source}");
+        // A named volume may hold the files of other tasks, other nodes and backups.
+        var flags = (mount.ReadOnly ? LibC.MS_RDONLY : 0)
+            | (mount.Volume.Length > 0 ? LibC.MS_NOSUID | LibC.MS_NODEV : 0);
+        if (flags != 0)
+            Restrict(stage, flags);
+        _targets.Add(RealPath(point));
+        Mount(stage, PathOf(point), LibC.MS_MOVE, $"mount {mount.Source} at {mount.Target}");
+    }
+
+    private SafeFileHandle OpenMountPoint(string target, bool isFile, string home)
+    {
+        var (names, path, i) = (Names(target), "/", 0);
+        for (; i < names.Length && !IsInTarget(path) && Directory.Exists(Path.Join(path, names[i])); i++)
+            path = RealPath(Keep(FileCalls.OpenRoot(Path.Join(path, names[i]))));
+        if (i < names.Length && !IsInTarget(path) && !Path.Exists(Path.Join(path, names[i])) && _private.Add(path))
+            Shadow(path, CreateEntry($"{home}/stage", isFile: false));
+        var handle = Keep(FileCalls.OpenRoot(path));
+        for (; i < names.Length; i++)
+        {
+            handle = OpenOrCreate(handle, names[i], isFile && i == names.Length - 1, $"the target {target}");
+            _private.Add(RealPath(handle));
+        }
+        return handle;
+    }
+
+    private bool IsInTarget(string path) => _targets.Exists(target => MountPlan.IsWithin(path, target));
+
+    private void Shadow(string path, string stage)
+    {
+        var entries = Directory.EnumerateFileSystemEntries(path).Take(MaxShadowedEntries + 1).ToList();
+        if (entries.Count > MaxShadowedEntries)
+            throw new IOException($"{path} has more than {MaxShadowedEntries} entries: create the target on the host");
+        var facts = FileCalls.Stat(path, followsLink: true)!;
+        var options = $"mode={Convert.ToString((int)facts.Mode, 8)},uid={(uint)facts.User},gid={(uint)facts.Group}";
+        Check(LibC.mount("none", stage, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, options), "mount a tmpfs");
+        // Else the entry that contains the stage would bring a copy of the stage along.
+        Mount("none", stage, LibC.MS_UNBINDABLE, "prepare a tmpfs");
+        foreach (var entry in entries)
+            BindEntry(entry, Path.Join(stage, Path.GetFileName(entry)));
+        Mount("none", stage, LibC.MS_PRIVATE, "prepare a tmpfs");
+        var shadow = Keep(FileCalls.OpenRoot(stage));
+        Mount(stage, path, LibC.MS_MOVE, $"mount a tmpfs at {path}");
+        if (path == "/")
+            Check(LibC.chroot(PathOf(shadow)), "change the task's root directory");
+        if (path != "/run" && !facts.Mode.HasFlag(UnixFileMode.OtherWrite))
+            _sealed.Add(shadow);
+    }
+
+    private static void BindEntry(string entry, string copy)
+    {
+        if (new FileInfo(entry).LinkTarget is { } link)
+            File.CreateSymbolicLink(copy, link);
+        else if (LibC.mount(
+                entry, CreateEntry(copy, !Directory.Exists(entry)), null, LibC.MS_BIND | LibC.MS_REC, null) < 0
+            && Errno.Last != Errno.ENOENT)
+            Check(-1, $"mount {entry}");
+    }
+
+    /// <summary>Follows no link. A new directory gets the owner and mode of its parent.</summary>
+    private SafeFileHandle OpenOrCreate(SafeFileHandle parent, string name, bool isFile, string what)
+    {
+        var path = $"{PathOf(parent)}/{name}";
+        var facts = FileCalls.Stat(PathOf(parent), followsLink: true)!;
+        var isNew = !isFile && FileCalls.CreateDirectory(parent, name, facts.Mode);
+        if (isFile)
+            FileCalls.CreateFile(parent, name)?.Dispose(); // a file that is open for writing prevents a remount
+        var handle = isFile ? FileCalls.OpenFilePath(parent, name) : FileCalls.OpenDirectory(parent, name);
+        if (handle is null)
+            throw new IOException(FileCalls.Stat(path, followsLink: false)?.Kind switch
+            {
+                null => $"{what} does not exist and cannot be created",
+                PathKind.Link => $"{name} in {what} is a symbolic link",
+                _ => $"{name} in {what} is not a {(isFile ? "file" : "directory")}",
+            });
+        Keep(handle);
+        if (isNew)
+        {
+            Check(LibC.fchown((int)handle.DangerousGetHandle(), (uint)facts.User, (uint)facts.Group),
+                $"change the owner of {what}");
+            File.SetUnixFileMode(handle, facts.Mode);
+        }
+        return handle;
+    }
+
+    private static string CreateEntry(string path, bool isFile)
+    {
+        if (isFile)
+            File.WriteAllBytes(path, []);
+        else
+            Directory.CreateDirectory(path);
+        return path;
+    }
+
+    /// <summary>A remount clears the flags that it does not repeat.</summary>
+    private static void Restrict(string path, uint flags)
+    {
+        Check(LibC.statvfs(path, out var status), "read the flags of a mount");
+        var kept = (uint)status.Flags & Restrictions;
+        Mount("none", path, LibC.MS_REMOUNT | LibC.MS_BIND | flags | kept, "restrict a mount");
+    }
+
+    private SafeFileHandle Keep(SafeFileHandle handle)
+    {
+        _handles.Add(handle);
+        return handle;
+    }
+
+    private static string[] Names(string path) =>
+        [.. path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(name => name != ".")];
+
+    private static string PathOf(SafeFileHandle handle) => $"/proc/self/fd/{handle.DangerousGetHandle()}";
+
+    private static string RealPath(SafeFileHandle handle) => new FileInfo(PathOf(handle)).LinkTarget!;
+
+    private static void Mount(string source, string target, uint flags, string what) =>
+        Check(LibC.mount(source, target, null, flags, null), what);
+
+    private static void Check(int result, string what) => TaskSpace.Check(result, what);
+}

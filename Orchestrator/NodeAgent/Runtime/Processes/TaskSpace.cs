@@ -1,0 +1,280 @@
+using System.ComponentModel;
+using System.Runtime.ExceptionServices;
+using System.Runtime.InteropServices;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>
+/// Starts a task's program in namespaces of its own. Only one thread of the shim goes there and ends when the program
+/// runs: the shim keeps the host's files and network, and the task's network lives and ends with its processes.
+/// </summary>
+internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
+{
+    private const int StackBytes = 256 << 10;
+    private const int StandardOutput = 1;
+    private const int StandardError = 2;
+    private const string ResolverPath = "/etc/resolv.conf";
+    private const string HostsPath = "/etc/hosts";
+
+    /// <summary>
+    /// Of a program that looks up names for others by the host's rules: without its socket the C library asks the name
+    /// servers itself.
+    /// </summary>
+    private const string NameCache = "/run/nscd";
+
+    /// <summary>
+    /// As above. On many hosts <see cref="ResolverPath"/> is a link to a file in it, which is replaced at every change
+    /// of the host's interfaces: a mount on that file would be gone with it, one on the directory stays.
+    /// </summary>
+    private const string ResolverService = "/run/systemd/resolve";
+
+    private static readonly ImmutableArray<string> ResolverServiceFiles = ["resolv.conf", "stub-resolv.conf"];
+
+    private bool HasMounts => !plan.Mounts.IsEmpty;
+
+    private ImmutableArray<(string Source, string Target)> Files =>
+        plan.ResolverFile.Length > 0
+            ? [(plan.ResolverFile, ResolverPath), (directory.HostsFile, HostsPath)]
+            : [(directory.HostsFile, HostsPath)];
+
+    /// <summary>
+    /// Who replaces one of these files on the host (as a DHCP client does) takes the task's own away with it: puts it
+    /// back. For the daemon, now and then.
+    /// </summary>
+    /// <param name="pid">of the task</param>
+    internal void KeepFiles(int pid)
+    {
+        if (plan.Kind == SpaceKind.Shared)
+            Owner()?.KeepFiles(pid);
+        if (plan.Kind is not (SpaceKind.Joined or SpaceKind.Alone))
+            return;
+        var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
+            .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
+        var lost = Files.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsOf(root, file.Source)));
+        if (lost.IsEmpty)
+            return;
+        using var mounts = OpenTrustedMounts(pid);
+        if (mounts is null)
+            return;
+        InThread(() =>
+        {
+            Check(LibC.unshare(LibC.CLONE_FS), "unshare the daemon's working directory");
+            Enter(mounts, LibC.CLONE_NEWNS);
+            foreach (var (source, target) in lost)
+                if (File.Exists(source) && File.Exists(target))
+                    Bind(source, target);
+        });
+
+        // The kernel tells it from the root of its file system, which may be mounted anywhere.
+        static bool IsOf(string root, string source) => root.EndsWith(
+            $"/{Path.GetFileName(Path.GetDirectoryName(source))}/{Path.GetFileName(source)}", StringComparison.Ordinal);
+    }
+
+    /// <summary>Calls <paramref name="spawn"/> where the task is to run.</summary>
+    /// <returns>
+    /// null when it was not called: the daemon has gone, or standard error tells what this host refused
+    /// </returns>
+    /// <exception cref="Win32Exception">from <paramref name="spawn"/></exception>
+    internal int? Run(Func<int> spawn)
+    {
+        if (plan.IsHost)
+            return spawn();
+        int? pid = null;
+        InThread(() =>
+        {
+            if (!TryEnter())
+                return;
+            if (HasMounts)
+                new TaskMounts(directory).Apply(plan.Mounts);
+            pid = spawn();
+        });
+        return pid;
+    }
+
+    /// <summary>A thread that went elsewhere never does anything else again.</summary>
+    private static void InThread(Action work)
+    {
+        ExceptionDispatchInfo? failure = null;
+        var thread = new Thread(() =>
+        {
+            try
+            {
+                work();
+            }
+            catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
+            {
+                failure = ExceptionDispatchInfo.Capture(e);
+            }
+        }, StackBytes);
+        thread.Start();
+        thread.Join();
+        failure?.Throw();
+    }
+
+    private bool TryEnter()
+    {
+        try
+        {
+            if (plan.Kind == SpaceKind.Shared)
+                return TryFollow();
+            IsolateMounts();
+            if (plan.Kind == SpaceKind.Host)
+                return true;
+            Check(LibC.unshare(LibC.CLONE_NEWNET), "create a network namespace");
+            ReplaceFiles();
+            TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // its ports are nobody else's
+            RaiseLoopback();
+            return plan.Kind == SpaceKind.Alone || MayGo();
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
+        {
+            Say(StandardError, e.Message);
+            return false;
+        }
+    }
+
+    private static void IsolateMounts()
+    {
+        Check(LibC.unshare(LibC.CLONE_NEWNS), "create a mount namespace");
+        // What the host mounts and unmounts later happens here too, so nothing is kept busy; nothing goes back.
+        Check(LibC.mount("none", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null), "isolate the task's mounts");
+    }
+
+    private TaskSpace? Owner() =>
+        TaskDirectory.Beside(directory, plan.Owner) is var home && ProcessPlan.Load(home.SpecFile) is { } owner
+            ? new TaskSpace(owner.Space, home)
+            : null;
+
+    private void ReplaceFiles()
+    {
+        if (Directory.Exists(NameCache))
+            Hide(NameCache);
+        if (Directory.Exists(ResolverService))
+        {
+            Hide(ResolverService);
+            foreach (var name in ResolverServiceFiles)
+                File.WriteAllBytes(Path.Combine(ResolverService, name), []);
+        }
+        foreach (var (source, target) in Files)
+            Bind(source, target);
+    }
+
+    /// <summary>
+    /// Tells the daemon which thread has the network, and waits for its word. With it, the task runs though the daemon
+    /// be killed right after; without it, the shim ends, and the next daemon begins anew.
+    /// </summary>
+    private static bool MayGo()
+    {
+        Say(StandardOutput, Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget) ?? "");
+        var word = new byte[1];
+        nint count;
+        do
+            count = LibC.read(0, word, word.Length);
+        while (count < 0 && Errno.Last == Errno.EINTR);
+        return count == 1;
+    }
+
+    /// <summary>Goes where another task is.</summary>
+    private bool TryFollow()
+    {
+        var owner = RunRecord.Load(TaskDirectory.Beside(directory, plan.Owner).RunFile);
+        if (owner is not { TaskLives: true })
+        {
+            Say(StandardError, "the task whose network this task shares has just ended");
+            return false;
+        }
+        if (Owner() is { } space && (HasMounts || space.HasMounts))
+        {
+            // Each of the two sees only its own volumes.
+            Enter($"/proc/{owner.Pid}/ns/net", LibC.CLONE_NEWNET);
+            IsolateMounts();
+            space.ReplaceFiles();
+        }
+        else
+            Follow(owner.Pid);
+        return true;
+    }
+
+    /// <summary>Moves the calling thread to the network namespace and the trusted mounts of a process.</summary>
+    internal static void Follow(int pid)
+    {
+        Check(LibC.unshare(LibC.CLONE_FS), "unshare the supervisor's working directory");
+        Enter($"/proc/{pid}/ns/net", LibC.CLONE_NEWNET);
+        using var mounts = OpenTrustedMounts(pid);
+        if (mounts is not null)
+            Enter(mounts, LibC.CLONE_NEWNS);
+    }
+
+    /// <summary>
+    /// An unprivileged task can move to a user namespace of its own, and mount its files over the programs that root
+    /// would run there. Enter the returned handle, not the path: the task can move after this check.
+    /// </summary>
+    /// <returns>null when the mount namespace belongs to another user namespace than ours</returns>
+    internal static SafeFileHandle? OpenTrustedMounts(int pid)
+    {
+        var mounts = File.OpenHandle($"/proc/{pid}/ns/mnt");
+        var isTrusted = false;
+        try
+        {
+            var descriptor = LibC.ioctl((int)mounts.DangerousGetHandle(), LibC.NS_GET_USERNS, []);
+            Check(descriptor, "find the owner of the task's mount namespace");
+            using var owner = new SafeFileHandle(descriptor, ownsHandle: true);
+            // A kernel without user namespaces has no link for ours.
+            isTrusted = new FileInfo("/proc/self/ns/user").LinkTarget is not { } ours
+                || new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget == ours;
+            return isTrusted ? mounts : null;
+        }
+        finally
+        {
+            if (!isTrusted)
+                mounts.Dispose();
+        }
+    }
+
+    internal static void Enter(string path, int kind)
+    {
+        using var space = File.OpenHandle(path);
+        Enter(space, kind);
+    }
+
+    private static void Enter(SafeFileHandle space, int kind) =>
+        Check(LibC.setns(space, kind), "enter the task's namespace");
+
+    private static void RaiseLoopback()
+    {
+        var socket = LibC.socket(LibC.AF_INET, LibC.SOCK_DGRAM | LibC.O_CLOEXEC, 0);
+        Check(socket, "open a socket");
+        const byte InterfaceRequestBytes = 40, InterfaceNameBytes = 16, InterfaceUp = 1; // struct ifreq: name, flags
+        var request = new byte[InterfaceRequestBytes];
+        "lo"u8.CopyTo(request);
+        request[InterfaceNameBytes] = InterfaceUp;
+        var raised = LibC.ioctl(socket, LibC.SIOCSIFFLAGS, request);
+        _ = LibC.close(socket);
+        Check(raised, "bring up the interface lo");
+    }
+
+    private static void Hide(string path) => Check(
+        LibC.mount("none", path, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC, "mode=755"),
+        $"hide {path}");
+
+    private static void Bind(string source, string target) =>
+        Check(LibC.mount(source, target, null, LibC.MS_BIND, null), $"mount {source} at {target}");
+
+    /// <summary>A console would cost more memory than all else here.</summary>
+    private static void Say(int fd, string line)
+    {
+        var bytes = Encoding.UTF8.GetBytes(line + "\n");
+        _ = LibC.write(fd, bytes, bytes.Length);
+    }
+
+    internal static void Check(int result, string what)
+    {
+        if (result >= 0)
+            return;
+        var error = Errno.Last;
+        throw new Win32Exception(error, $"cannot {what}: {Marshal.GetPInvokeErrorMessage(error)}");
+    }
+}

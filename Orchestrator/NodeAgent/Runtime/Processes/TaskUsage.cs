@@ -1,0 +1,77 @@
+namespace Orchestrator.NodeAgent.Runtime.Processes;
+
+/// <summary>What a running task uses: its control groups tell, else the sum over its processes.</summary>
+internal static class TaskUsage
+{
+    private const long NanosecondsPerTick = 10_000_000;
+
+    /// <summary>Fields of a line of <c>/proc/pid/net/dev</c> behind the interface's name.</summary>
+    private const int ReceivedField = 0;
+    private const int SentField = 8;
+
+    /// <param name="run">null: not started yet</param>
+    internal static ContainerStats Read(ProcessPlan plan, RunRecord? run)
+    {
+        if (run is null)
+            return new ContainerStats(0, 0, plan.Limits.MemoryBytes, 0);
+        var cgroup = new TaskCgroup(plan.Cgroups);
+        var processes = cgroup.Processes() ?? Processes(run);
+        return new ContainerStats(
+            cgroup.CpuNanoseconds() ?? processes.Sum(entry => entry.CpuTicks) * NanosecondsPerTick,
+            cgroup.MemoryBytes() ?? processes.Sum(OwnBytes),
+            plan.Limits.MemoryBytes,
+            processes.Count)
+        {
+            Disk = cgroup.DiskBytes() ?? new ByteCounts(
+                processes.Sum(entry => Counter($"/proc/{entry.Pid}/io", "read_bytes: ")),
+                processes.Sum(entry => Counter($"/proc/{entry.Pid}/io", "write_bytes: "))),
+            Network = processes.Count > 0 ? NetworkOf(processes[0].Pid) : null,
+        };
+    }
+
+    /// <summary>The shim adopts what the task abandons, so all of it descends from the shim.</summary>
+    private static List<ProcEntry> Processes(RunRecord run)
+    {
+        if (run.ShimLives)
+            return ProcFiles.Descendants(run.ShimPid);
+        return run.TaskLives ? [.. ProcFiles.All().Where(entry => entry.Session == run.Pid)] : [];
+    }
+
+    /// <summary>Resident without what is shared: <c>statm</c> counts pages, resident second, shared third.</summary>
+    private static long OwnBytes(ProcEntry entry)
+    {
+        var fields = ProcFiles.TryRead($"/proc/{entry.Pid}/statm").Split(' ');
+        return fields.Length < 3 ? 0 : (long.Parse(fields[1]) - long.Parse(fields[2])) * Environment.SystemPageSize;
+    }
+
+    private static long Counter(string file, string name) => TaskCgroup.Counter(file, name) ?? 0;
+
+    /// <summary>On the host's own network nobody counts for one process.</summary>
+    private static ByteCounts? NetworkOf(int pid)
+    {
+        if (SpaceOf($"{pid}") is not { } space || space == SpaceOf("self"))
+            return null;
+        var (received, sent) = (0L, 0L);
+        foreach (var line in ProcFiles.TryRead($"/proc/{pid}/net/dev").Split('\n'))
+        {
+            if (line.Split(':') is not [var name, var counters] || name.Trim() == "lo")
+                continue;
+            var fields = counters.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            received += long.Parse(fields[ReceivedField]);
+            sent += long.Parse(fields[SentField]);
+        }
+        return new ByteCounts(received, sent);
+    }
+
+    private static string? SpaceOf(string process)
+    {
+        try
+        {
+            return new FileInfo($"/proc/{process}/ns/net").LinkTarget;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // it has ended, or is another user's
+        }
+    }
+}

@@ -1,0 +1,21 @@
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>A container's mount of a scratch volume.</summary>
+/// <param name="Directory">the volume on this host</param>
+/// <param name="Pin">where the subpath is mounted for an engine, out of the task's reach</param>
+public sealed record ScratchMount(string Directory, string Pin, string Target)
+{
+    public bool ReadOnly { get; init; }
+
+    /// <summary>Relative, without <c>.</c> and <c>..</c>; empty for the whole volume.</summary>
+    public string Subpath { get; init; } = "";
+
+    /// <summary>Null on disk; 0 for the kernel's default of half the memory.</summary>
+    public long? MemoryBytes { get; init; }
+
+    /// <summary>Owns the volume, which then has the setgid bit.</summary>
+    public int? Group { get; init; }
+
+    /// <summary>The path that an engine mounts.</summary>
+    public string Source => Subpath.Length == 0 ? Directory : Pin;
+}

@@ -1,0 +1,91 @@
+using System.Globalization;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>
+/// The files of a task's service account on this host. The directories always belong to the daemon: a task that could
+/// put a link into them would have the daemon write elsewhere.
+/// </summary>
+/// <param name="Host">the API's addresses when the task is prepared, separated by commas</param>
+public sealed record ServiceAccountFolder(string Path, string Host = "")
+{
+    /// <summary>The directory is mounted, not its files, so that a container sees a replaced token.</summary>
+    public const string MountPoint = "/run/service-account";
+
+    private const string TokenFile = "token";
+    private const string CaFile = "ca.pem";
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode Passable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
+    public string FilesPath => $"{Path}/files";
+
+    private string OwnerPath => $"{Path}/owner";
+
+    /// <param name="directory">where the task sees the files</param>
+    public IEnumerable<string> Variables(string directory)
+    {
+        yield return $"SWARMNET_TOKEN_FILE={directory}/{TokenFile}";
+        yield return $"SWARMNET_CA_CERT={directory}/{CaFile}";
+        if (Host.Length > 0)
+            yield return $"SWARMNET_HOST={Host}";
+    }
+
+    /// <param name="isMounted">
+    /// for a container, whose user is unknown: its token is readable by all, and the outer directory protects it
+    /// </param>
+    /// <exception cref="IOException">the host refuses it</exception>
+    public void Create(string space, bool isMounted)
+    {
+        Directory.CreateDirectory(Path, OwnerOnly);
+        Directory.CreateDirectory(FilesPath);
+        File.SetUnixFileMode(FilesPath, Passable | Readable);
+        if (!isMounted && !File.Exists(OwnerPath))
+            File.WriteAllText(OwnerPath, "0");
+        Replace("namespace", space, isSecret: false);
+    }
+
+    /// <summary>Replaces each changed file atomically: the token last, so its reader finds the matching CA.</summary>
+    /// <exception cref="IOException">the host refuses it</exception>
+    public void Write(string token, TaskTokenSet set)
+    {
+        Replace(CaFile, set.CaCertificate, isSecret: false);
+        Replace("hosts", string.Concat(set.Hosts.Select(host => host + "\n")), isSecret: false);
+        Replace(TokenFile, token, isSecret: true);
+        // GiveTo may have run meanwhile.
+        Protect($"{FilesPath}/{TokenFile}", isSecret: true);
+    }
+
+    /// <summary>For a process task: only its user can read the token, also after a renewal.</summary>
+    internal void GiveTo(uint user)
+    {
+        File.WriteAllText(OwnerPath + ".new", user.ToString(CultureInfo.InvariantCulture));
+        File.Move(OwnerPath + ".new", OwnerPath, overwrite: true);
+        Protect($"{FilesPath}/{TokenFile}", isSecret: true);
+        File.SetUnixFileMode(Path, Passable);
+    }
+
+    private void Replace(string name, string text, bool isSecret)
+    {
+        var (path, temporary) = ($"{FilesPath}/{name}", $"{Path}/next");
+        if (File.Exists(path) && File.ReadAllText(path) == text)
+            return;
+        File.Delete(temporary);
+        using (var writer = new StreamWriter(temporary, new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserWrite,
+        }))
+            writer.Write(text);
+        Protect(temporary, isSecret);
+        File.Move(temporary, path, overwrite: true);
+    }
+
+    private void Protect(string path, bool isSecret)
+    {
+        if (isSecret && File.Exists(OwnerPath))
+            TaskFolder.Give(
+                path, uint.Parse(File.ReadAllText(OwnerPath), CultureInfo.InvariantCulture), 0, UnixFileMode.UserRead);
+        else
+            File.SetUnixFileMode(path, Readable);
+    }
+}

@@ -1,0 +1,57 @@
+using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.Processes;
+
+namespace Orchestrator.NodeAgent.Runtime.TaskAccess;
+
+/// <summary>The process of a client's command, which leads its own session and process group.</summary>
+internal sealed class CommandProcess(ProcEntry leader)
+{
+    /// <summary>Each round kills the processes that were forked during the previous one.</summary>
+    private const int MaxKillRounds = 10;
+
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    public bool IsRunning => Lives(leader);
+
+    /// <summary>Signals the whole process group, as a terminal does.</summary>
+    public void Signal(int signal)
+    {
+        if (IsRunning && LibC.kill(-leader.Pid, signal) < 0)
+            _ = LibC.kill(leader.Pid, signal);
+    }
+
+    /// <summary>Sends SIGHUP to the session and its descendants, and SIGKILL after a grace period.</summary>
+    public async Task EndAsync(TimeProvider time)
+    {
+        var members = Members([]);
+        foreach (var member in members)
+        {
+            _ = LibC.kill(member.Pid, LibC.SIGHUP);
+            _ = LibC.kill(member.Pid, LibC.SIGCONT);
+        }
+        for (var start = time.GetTimestamp(); members.Exists(Lives) && time.GetElapsedTime(start) < Grace;)
+            await Task.Delay(PollInterval, time);
+        for (var round = 0; round < MaxKillRounds && (members = Members(members)).Count > 0; round++)
+            foreach (var member in members)
+                _ = LibC.kill(member.Pid, LibC.SIGKILL);
+    }
+
+    private static bool Lives(ProcEntry process) => ProcFiles.Lives(process.Pid, process.StartTicks);
+
+    /// <param name="known">earlier members, whose parents may have exited since</param>
+    private List<ProcEntry> Members(List<ProcEntry> known)
+    {
+        var all = ProcFiles.All().Where(process => process.State is not ('Z' or 'X')).ToList();
+        // The kernel reuses the leader's id only after the whole session has ended.
+        var isReused = all.Exists(process => process.Pid == leader.Pid && process.StartTicks != leader.StartTicks);
+        var identities = known.Append(leader).Select(process => (process.Pid, process.StartTicks)).ToHashSet();
+        var members = all.FindAll(process =>
+            identities.Contains((process.Pid, process.StartTicks)) || (!isReused && process.Session == leader.Pid));
+        var pids = members.Select(process => process.Pid).ToHashSet();
+        var children = all.ToLookup(process => process.Parent);
+        for (var i = 0; i < members.Count; i++)
+            members.AddRange(children[members[i].Pid].Where(child => pids.Add(child.Pid)));
+        return members;
+    }
+}

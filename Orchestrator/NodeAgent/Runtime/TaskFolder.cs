@@ -1,0 +1,88 @@
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>The secrets and configs of a task as files of this host, in a folder that is the task's own.</summary>
+public sealed record TaskFolder(
+    string Path, ImmutableArray<FileReference> Secrets, ImmutableArray<FileReference> Configs)
+{
+    private const string SecretsAt = "/run/secrets";
+
+    private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private const uint ExecuteBits = 0b001_001_001;
+
+    /// <summary>It holds an executable file, but its file system is mounted <c>noexec</c>.</summary>
+    public bool IsNoExec { get; init; }
+
+    public string SecretsPath => System.IO.Path.Combine(Path, "secrets");
+
+    public string ConfigsPath => System.IO.Path.Combine(Path, "configs");
+
+    /// <summary>Secrets first, each kind in its order.</summary>
+    public IEnumerable<HostedFile> Files =>
+    [
+        .. Secrets.Select(one => Hosted(one, SecretsPath, SecretsAt)),
+        .. Configs.Select(one => Hosted(one, ConfigsPath, "/")),
+    ];
+
+    /// <summary>Sets <see cref="IsNoExec"/>. The files must exist.</summary>
+    public TaskFolder Probed() => this with
+    {
+        IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.Path, LibC.X_OK) != 0),
+    };
+
+    /// <summary>
+    /// For a process task: lifts <c>noexec</c> from this folder by a bind mount onto itself. If the daemon may not
+    /// mount, the task can still read its files.
+    /// </summary>
+    internal void AllowExecution()
+    {
+        if (IsNoExec && LibC.mount(Path, Path, null, LibC.MS_BIND, null) == 0)
+            _ = LibC.mount(
+                "none", Path, null, LibC.MS_REMOUNT | LibC.MS_BIND | LibC.MS_NOSUID | LibC.MS_NODEV, null);
+    }
+
+    /// <summary>Deletes a task's folder, if it exists, with the mounts of <see cref="AllowExecution"/>.</summary>
+    public static void Delete(string path)
+    {
+        if (!Directory.Exists(path))
+            return;
+        while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
+        {
+            // An interrupted preparation may have left a second mount.
+        }
+        Directory.Delete(path, recursive: true);
+    }
+
+    /// <summary>For a task that is a process: its user reads the files where they are, and nobody else does.</summary>
+    internal void GiveTo(uint user, uint group)
+    {
+        foreach (var folder in Directory.EnumerateDirectories(Path, "*", SearchOption.AllDirectories).Prepend(Path))
+            Give(folder, user, group, FolderMode);
+        foreach (var file in Directory.EnumerateFiles(Path, "*", SearchOption.AllDirectories))
+            Give(file, user, group, (File.GetUnixFileMode(file) & FolderMode) | UnixFileMode.UserRead);
+    }
+
+    /// <summary>A daemon that is not root keeps what it makes.</summary>
+    /// <exception cref="IOException">the host refuses it</exception>
+    public static void Give(string path, uint user, uint group, UnixFileMode mode)
+    {
+        if (LibC.geteuid() == 0 && LibC.lchown(path, user, group) != 0)
+            throw new IOException(
+                $"cannot change the owner of {path} to user {user}: {Errno.Message}");
+        File.SetUnixFileMode(path, mode);
+    }
+
+    /// <summary>Below the folder it has the path that the service names, so that a process finds it by that.</summary>
+    private static HostedFile Hosted(FileReference reference, string folder, string start)
+    {
+        var target = System.IO.Path.GetFullPath(reference.Target, start);
+        var below = System.IO.Path.GetFullPath(reference.Target, "/");
+        return new HostedFile(folder + below, target, (reference.Mode & ExecuteBits) != 0);
+    }
+}
+
+/// <param name="Path">on this host</param>
+/// <param name="Target">in a container</param>
+public sealed record HostedFile(string Path, string Target, bool IsExecutable);

@@ -1,0 +1,150 @@
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>
+/// An open file, directory or link in a volume. Tasks can replace what is in a volume at any moment, so root reaches
+/// entries only through handles, and follows no link.
+/// </summary>
+/// <remarks>Every method throws <see cref="IOException"/> if the kernel refuses.</remarks>
+internal sealed class VolumeEntry : IDisposable
+{
+    private readonly SafeFileHandle _handle;
+    private readonly Statx _status;
+
+    private VolumeEntry(int descriptor)
+    {
+        _handle = new SafeFileHandle(descriptor, ownsHandle: true);
+        if (LibC.statx(descriptor, "", LibC.AT_EMPTY_PATH, LibC.STATX_BASIC_STATS, out _status) == 0)
+            return;
+        var failure = Failure();
+        _handle.Dispose();
+        throw failure;
+    }
+
+    public bool IsDirectory => Type == 4;
+
+    public bool IsFile => Type == 8;
+
+    /// <summary>When it was opened, as the other facts.</summary>
+    public UnixFileMode Mode => (UnixFileMode)(_status.Mode & 0xfff);
+
+    public uint User => _status.User;
+
+    public uint Group => _status.Group;
+
+    public ulong Device => _status.FileSystem;
+
+    /// <summary>Names this very entry, for calls that take no handle. Never use it for a link.</summary>
+    public string HandlePath => $"/proc/self/fd/{Descriptor}";
+
+    public bool IsEmpty => !Names().Any();
+
+    private int Type => _status.Mode >> 12;
+
+    private int Descriptor => (int)_handle.DangerousGetHandle();
+
+    /// <summary>Follows links: the path of the volume itself is the host's.</summary>
+    public static VolumeEntry OpenRoot(string path) =>
+        LibC.openat(LibC.AT_FDCWD, LibC.CString(path), LibC.O_PATH | LibC.O_CLOEXEC) is var descriptor and >= 0
+            ? new VolumeEntry(descriptor)
+            : throw Failure();
+
+    /// <summary>Opens a file or directory below the root. Missing directories get the root's owner and mode.</summary>
+    public static VolumeEntry OpenSubpath(string volume, string subpath)
+    {
+        var names = subpath.Split('/', StringSplitOptions.RemoveEmptyEntries);
+        if (subpath.StartsWith('/') || names.Contains("..") || subpath.Contains('\0', StringComparison.Ordinal))
+            throw new IOException("it must be a relative path without \"..\"");
+        using var root = OpenRoot(volume);
+        var current = OpenRoot(root.HandlePath);
+        foreach (var name in names)
+        {
+            using var parent = current;
+            current = parent.Open(LibC.CString(name)) ?? parent.CreateDirectory(name, root);
+            if (current.IsDirectory || current.IsFile)
+                continue;
+            current.Dispose();
+            throw new IOException($"{name} is a symbolic link or a special file");
+        }
+        return current;
+    }
+
+    /// <summary>The entries of a directory, each open until the next one is read.</summary>
+    public IEnumerable<VolumeEntry> Children()
+    {
+        foreach (var name in Names())
+        {
+            using var child = Open(name);
+            if (child is not null)
+                yield return child;
+        }
+    }
+
+    /// <param name="user"><see cref="uint.MaxValue"/> keeps the owner</param>
+    public void Change(uint user, uint group, UnixFileMode mode)
+    {
+        if (LibC.fchownat(Descriptor, "", user, group, LibC.AT_EMPTY_PATH) != 0)
+            throw Failure();
+        ChangeMode(mode);
+    }
+
+    public void ChangeMode(UnixFileMode mode)
+    {
+        if (LibC.chmod(HandlePath, (uint)mode) != 0)
+            throw Failure();
+    }
+
+    public void Dispose() => _handle.Dispose();
+
+    /// <returns>null if there is no such entry</returns>
+    private VolumeEntry? Open(byte[] name) =>
+        LibC.openat(Descriptor, name, LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC) is var descriptor and >= 0
+            ? new VolumeEntry(descriptor)
+            : Errno.Last == Errno.ENOENT ? null : throw Failure();
+
+    private VolumeEntry CreateDirectory(string name, VolumeEntry model)
+    {
+        var isNew = FileCalls.CreateDirectory(_handle, name, model.Mode);
+        if (!isNew && Errno.Last != Errno.EEXIST)
+            throw Failure();
+        var created = Open(LibC.CString(name)) ?? throw new IOException($"{name} was deleted while it was created");
+        try
+        {
+            if (isNew && created.IsDirectory)
+                created.Change(model.User, model.Group, model.Mode);
+            return created;
+        }
+        catch
+        {
+            created.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>As terminated bytes, because names need not be UTF-8.</summary>
+    private IEnumerable<byte[]> Names()
+    {
+        var directory = LibC.opendir(HandlePath);
+        if (directory == 0)
+            throw Failure();
+        try
+        {
+            while (LibC.readdir(directory) is var entry and not 0)
+                if (NameOf(entry) is var name and not ([(byte)'.', 0] or [(byte)'.', (byte)'.', 0]))
+                    yield return name;
+            if (Errno.Last != 0)
+                throw Failure();
+        }
+        finally
+        {
+            _ = LibC.closedir(directory);
+        }
+    }
+
+    private static byte[] NameOf(nint entry) => [.. LibC.NameOf(entry), 0];
+
+    private static IOException Failure() => new(Errno.Message);
+}

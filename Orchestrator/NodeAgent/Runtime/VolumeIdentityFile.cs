@@ -1,0 +1,80 @@
+using System.Globalization;
+using System.Text;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>
+/// Stores a copy's identity beside its <c>_data</c> directory, on both runtimes. There it is hidden from containers,
+/// is deleted with the volume, and survives the loss of the daemon's state. Docker's labels cannot be changed.
+/// </summary>
+internal static class VolumeIdentityFile
+{
+    private const string Name = "swarmnet-identity";
+
+    /// <summary>Identities fill an inventory up to this size, which leaves room in the node's description.</summary>
+    private const int MaxInventoryBytes = 160 * 1024;
+
+    /// <summary>Of a listed volume, without its name and identity.</summary>
+    private const int BytesPerVolume = 32;
+
+    /// <param name="data">the volume's data directory</param>
+    /// <returns>null if the file is missing, unreadable or damaged</returns>
+    public static VolumeIdentity? Read(string? data)
+    {
+        try
+        {
+            return PathOf(data) is { } path && File.Exists(path) ? Parse(File.ReadAllText(path)) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <returns>false if the stored identity stays</returns>
+    public static bool Update(string data, VolumeIdentity identity)
+    {
+        if (PathOf(data) is not { } path || !identity.Replaces(Read(data)))
+            return false;
+        DurableFile.Replace(path, Encoding.UTF8.GetBytes(Format(identity)));
+        return true;
+    }
+
+    /// <summary>Omits the oldest identities if necessary. A backup is the most likely to know those.</summary>
+    public static ImmutableArray<EngineVolume> WithinLimit(EngineVolume[] volumes)
+    {
+        var bytes = volumes.Sum(volume => volume.Name.Length + BytesPerVolume);
+        foreach (var (index, volume) in volumes.Index().OrderByDescending(one => one.Item.Identity?.Generation))
+            if (volume.Identity is { } identity && (bytes += Format(identity).Length) > MaxInventoryBytes)
+                volumes[index] = volume with { Identity = null };
+        return [.. volumes];
+    }
+
+    private static string? PathOf(string? data) =>
+        Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
+
+    private static string Format(VolumeIdentity identity) => string.Join(
+        '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
+        identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature, "");
+
+    private static string StateOf(VolumeIdentity identity) => identity switch
+    {
+        { IsIncomplete: true } => "incomplete",
+        { IsStale: true } => "stale",
+        _ => "current",
+    };
+
+    private static VolumeIdentity? Parse(string text)
+    {
+        if (text.Split('\n')
+                is not [var name, var id, var origin, var number, var state, var kind, var slots, var signature, _, ..]
+            || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var generation))
+            return null;
+        return new VolumeIdentity
+        {
+            Name = name, Id = id, Origin = origin, Generation = generation, IsStale = state != "current",
+            IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
+            IsIncomplete = state == "incomplete", Signature = signature,
+        };
+    }
+}

@@ -1,0 +1,99 @@
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>Makes the directory of a volume writable for containers that do not run as root.</summary>
+internal static class VolumeOwnership
+{
+    /// <summary>Each level holds two file descriptors.</summary>
+    private const int MaxDepth = 256;
+
+    /// <summary>On a volume's root: the group that it was last given. Containers cannot see or change it.</summary>
+    private static readonly byte[] Marker = LibC.CString("trusted.swarmnet.fs-group");
+
+    private const UnixFileMode FileAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+    private const UnixFileMode DirectoryAccess = FileAccess | UnixFileMode.GroupExecute | UnixFileMode.SetGroup;
+    private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+    private const UnixFileMode Initial = (UnixFileMode)0b111_101_101;
+    private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
+
+    /// <summary>
+    /// Applies <see cref="ContainerOptions.FsGroup"/> to all files, unless the root shows that this was done before.
+    /// The root changes last, so an interrupted call is repeated. It runs on a thread of its own.
+    /// </summary>
+    /// <param name="name">of the volume, for messages</param>
+    /// <exception cref="RuntimeException">Rejected: the host refuses it</exception>
+    public static Task GiveToGroupAsync(string directory, string name, int group, CancellationToken ct) =>
+        Task.Factory.StartNew(
+            () => GiveToGroup(directory, name, group, ct), ct, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <inheritdoc cref="GiveToGroupAsync"/>
+    public static void GiveToGroup(string directory, string name, int group, CancellationToken ct)
+    {
+        try
+        {
+            using var root = VolumeEntry.OpenRoot(directory);
+            if (IsDone(root, (uint)group))
+                return;
+            Give(root, (uint)group, depth: 0, ct);
+            // Not every file system has extended attributes.
+            _ = LibC.setxattr(root.HandlePath, Marker, BitConverter.GetBytes(group), sizeof(int), 0);
+        }
+        catch (IOException e)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"cannot give volume {name} to group {group} ({ContainerOptions.FsGroup.Label}): {e.Message}", e);
+        }
+    }
+
+    /// <summary>Nothing has been written to the volume, and nobody has chosen its mode.</summary>
+    /// <exception cref="IOException">it cannot be read</exception>
+    public static bool IsNew(string directory)
+    {
+        using var root = VolumeEntry.OpenRoot(directory);
+        return root is { Mode: Initial, IsEmpty: true };
+    }
+
+    /// <summary>Nothing has been written to the volume since it was given to the group.</summary>
+    /// <exception cref="IOException">it cannot be read</exception>
+    public static bool IsEmptyWithGroup(string directory, int group)
+    {
+        using var root = VolumeEntry.OpenRoot(directory);
+        return root.Group == (uint)group && root.Mode.HasFlag(DirectoryAccess) && root.IsEmpty;
+    }
+
+    /// <summary>Applies <see cref="ContainerOptions.WorldWritableLabel"/>, if <see cref="IsNew"/> was true.</summary>
+    public static void MakeWorldWritable(string directory) => File.SetUnixFileMode(directory, Everyone);
+
+    /// <summary>A database may restrict its data directory to 0700 or 0750, and refuse to start with more.</summary>
+    private static bool IsDone(VolumeEntry root, uint group) =>
+        (root.Group == group && root.Mode.HasFlag(DirectoryAccess))
+        || ((root.Mode & (UnixFileMode.GroupWrite | Others)) == 0 && !root.IsEmpty
+            && (root.Group == group || MarkerOf(root) == group));
+
+    private static uint? MarkerOf(VolumeEntry root)
+    {
+        var value = new byte[sizeof(int)];
+        return LibC.getxattr(root.HandlePath, Marker, value, sizeof(int)) == sizeof(int)
+            ? BitConverter.ToUInt32(value)
+            : null;
+    }
+
+    private static void Give(VolumeEntry entry, uint group, int depth, CancellationToken ct)
+    {
+        ct.ThrowIfCancellationRequested();
+        if (depth > MaxDepth)
+            throw new IOException($"it has more than {MaxDepth} levels of directories");
+        if (entry.IsDirectory)
+            foreach (var child in entry.Children())
+                if (child.IsFile || (child.IsDirectory && child.Device == entry.Device))
+                    Give(child, group, depth + 1, ct);
+        // As with chgrp, a program loses its setuid and setgid bits.
+        var mode = entry.IsDirectory
+            ? entry.Mode | DirectoryAccess
+            : (entry.Mode & ~(UnixFileMode.SetUser | UnixFileMode.SetGroup)) | FileAccess;
+        if (entry.Group != group || entry.Mode != mode)
+            entry.Change(uint.MaxValue, group, mode);
+    }
+}

@@ -1,0 +1,347 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Templates;
+using Orchestrator.Core.Templating;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Secrets;
+
+/// <summary>
+/// Secrets and configs on this host: what managers have sent, and the files that tasks read. All of it is in memory
+/// only. The files outlive the daemon; what was sent does not, and is asked for again. Any thread may call it.
+/// </summary>
+/// <param name="root">
+/// a folder in memory, there while it holds something; empty: this host has no place for it, and gives tasks no secrets
+/// and configs
+/// </param>
+internal sealed class TaskFileStore(string root)
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    /// <summary>Processes of other users reach their own folders through the root.</summary>
+    private const UnixFileMode Passage = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+
+    /// <summary>What a folder is called while it is written.</summary>
+    private const string Unfinished = ".new";
+
+    private const string AccountSuffix = ".account";
+    private const string ProvidedSuffix = ".provided";
+
+    /// <summary>Between the task's id and the name of an init container or sidecar.</summary>
+    private const char MemberSeparator = '+';
+
+    private readonly Lock _gate = new();
+    private ImmutableDictionary<FileId, TaskFileContent> _sent = ImmutableDictionary<FileId, TaskFileContent>.Empty;
+
+    private TaskTokenSet _tokens = new();
+
+    /// <summary>Why tasks lack the values of secrets with a driver.</summary>
+    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)> _failures =
+        new();
+
+    public bool IsAvailable => root.Length > 0;
+
+    public ImmutableArray<FileId> Sent => [.. Volatile.Read(ref _sent).Keys];
+
+    public void Take(TaskFileSet set)
+    {
+        lock (_gate)
+            _sent = _sent.RemoveRange(set.Removed)
+                .SetItems(set.Put.Select(content => KeyValuePair.Create(content.Id, content)));
+    }
+
+    public void Take(ProvidedSecret value)
+    {
+        var key = (value.TaskId, value.Id);
+        if (value.Data.IsEmpty || !IsAvailable)
+        {
+            _failures[key] = (RuntimeFailure.NotYet, value.Error);
+            return;
+        }
+        lock (_gate)
+            try
+            {
+                MakeRoot();
+                ProvidedOf(value.TaskId).Add(value.Id, value.Data);
+                _failures.TryRemove(key, out _);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                _failures[key] = (RuntimeFailure.Rejected, e.Message);
+            }
+    }
+
+    /// <summary>Renews the tokens of the tasks that are already prepared.</summary>
+    /// <returns>the error of a token that could not be written, or null</returns>
+    public Exception? Take(TaskTokenSet set)
+    {
+        Exception? failure = null;
+        lock (_gate)
+        {
+            _tokens = set;
+            foreach (var (task, token) in set.Tokens)
+                try
+                {
+                    if (IsAvailable && AccountFolderOf(new TaskId(task)) is var path && Directory.Exists(path))
+                        new ServiceAccountFolder(path).Write(token, set);
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    failure = e;
+                }
+        }
+
+        return failure;
+    }
+
+    /// <inheritdoc cref="ServiceAccountFolder.Create"/>
+    /// <returns>null if the task has no service account</returns>
+    /// <exception cref="RuntimeException">NotYet: it has no token; Rejected: the files cannot be written</exception>
+    public ServiceAccountFolder? PrepareAccount(Assignment task, bool isMounted)
+    {
+        if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels) is not { Length: > 0 } name)
+            return null;
+        if (!IsAvailable)
+            throw Refused("this host has no in-memory file system for service account tokens: mount a tmpfs at /run");
+        lock (_gate)
+        {
+            if (!_tokens.Tokens.TryGetValue(task.TaskId.Value, out var token))
+                throw new RuntimeException(RuntimeFailure.NotYet,
+                    $"waiting for a token of service account {name}: see swarmnet service-account ls"
+                    + Namespaces.Flag(task.Namespace));
+            var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), string.Join(',', _tokens.Hosts));
+            try
+            {
+                MakeRoot();
+                folder.Create(Namespaces.FromStored(task.Namespace), isMounted);
+                folder.Write(token, _tokens);
+                return folder;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw Refused($"cannot write the task's service account token: {e.Message}", e);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="Require"/>
+    public void RequireAccount(Assignment task)
+    {
+        if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels).Length > 0
+            && !Directory.Exists(AccountFolderOf(task.TaskId)))
+            throw Refused("the task's service account token was lost because the host restarted after it was prepared");
+    }
+
+    /// <summary>Has the task's files ready; does nothing when they are.</summary>
+    /// <param name="container">the result of <see cref="ContainerSetup.Apply"/></param>
+    /// <param name="member">its name in the pod; empty for the main container</param>
+    /// <returns>null: it names neither secrets nor configs</returns>
+    /// <exception cref="RuntimeException">
+    /// NotYet: a manager has to send them first; Rejected: they cannot be made here
+    /// </exception>
+    public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string member = "")
+    {
+        if (!container.NamesFiles)
+            return null;
+        if (!IsAvailable)
+            throw Refused("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
+        var folder = new TaskFolder(FolderOf(task.TaskId, member), container.Secrets, container.Configs);
+        if (Directory.Exists(folder.Path))
+            return folder.Probed();
+        var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
+        var context = task with { Texts = TextsOf(container, secrets, configs) };
+        Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Fill(file, context)))]);
+        return folder.Probed();
+    }
+
+    /// <summary>The configs, then the secrets, that the container takes as variables.</summary>
+    /// <exception cref="RuntimeException">NotYet: a manager has to send them first; Rejected: bad template</exception>
+    public ImmutableArray<VariableSource> VariablesOf(ContainerSpec container, TemplateContext task)
+    {
+        var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
+        var context = task with { Texts = TextsOf(container, secrets, configs) };
+        return [.. Variables("config", configs), .. Variables("secret", secrets)];
+
+        // A template can include a secret.
+        IEnumerable<VariableSource> Variables(string kind, ImmutableArray<SentFile> files) =>
+            files.Where(file => file.Reference.IsVariable()).Select(file => new VariableSource(
+                file.Reference.VariableName()!, $"{kind} {file.Reference.Name}", Fill(file, context),
+                IsSecret: kind == "secret" || file.Content.IsTemplate));
+    }
+
+    /// <summary>What must not be shown of the output of a container with variables from secrets or configs.</summary>
+    /// <inheritdoc cref="VariablesOf"/>
+    public IEnumerable<string> SecretsOf(ContainerSpec container, TemplateContext task) =>
+        VariablesOf(container, task).Where(variable => variable.IsSecret).Select(variable => variable.Data)
+            // A template may have included any of these.
+            .Concat(SecretContents(container, task.TaskId).Select(file => file.Content.Data))
+            .Select(data => Encoding.UTF8.GetString(data.Span));
+
+    /// <summary>One of the container's templated secrets and configs contains the text.</summary>
+    public bool HasTemplateWith(ContainerSpec container, ReadOnlySpan<byte> text)
+    {
+        foreach (var file in container.Secrets.Concat(container.Configs))
+            if (Volatile.Read(ref _sent).GetValueOrDefault(file.Id) is { IsTemplate: true } content
+                && content.Data.Span.IndexOf(text) >= 0)
+                return true;
+        return false;
+    }
+
+    /// <summary>
+    /// For a task that is about to start. An engine would make empty folders of files that are not there, and the task
+    /// run without its secrets.
+    /// </summary>
+    /// <exception cref="RuntimeException">Rejected: the host has restarted since they were made</exception>
+    public void Require(TaskId task, ContainerSpec container, string member = "")
+    {
+        var hasFiles = !container.Secrets.Concat(container.Configs).All(PodFeatures.IsVariable);
+        if ((hasFiles && !Directory.Exists(FolderOf(task, member))) || container.Secrets.Any(secret =>
+            Volatile.Read(ref _sent).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
+            && !ProvidedOf(task).Has(secret.Id)))
+            throw Refused("the task's secrets and configs were lost because the host restarted after it was prepared");
+    }
+
+    /// <summary>The task has ended.</summary>
+    public void Remove(TaskId task)
+    {
+        if (IsAvailable)
+            Remove(owner => owner == task);
+    }
+
+    /// <summary>Removes what is left of others: a daemon that was killed had no time to.</summary>
+    public void KeepOnly(IEnumerable<TaskId> tasks)
+    {
+        var kept = tasks.ToHashSet();
+        if (IsAvailable)
+            Remove(owner => !kept.Contains(owner));
+    }
+
+    private void Remove(Func<TaskId, bool> hasEnded)
+    {
+        foreach (var key in _failures.Keys.Where(key => hasEnded(key.Task)))
+            _failures.TryRemove(key, out _);
+        lock (_gate)
+        {
+            if (!Directory.Exists(root))
+                return;
+            foreach (var folder in Directory.GetDirectories(root).Where(folder => hasEnded(OwnerOf(folder))))
+                TaskFolder.Delete(folder);
+            if (!Directory.EnumerateFileSystemEntries(root).Any())
+                Directory.Delete(root);
+        }
+    }
+
+    /// <summary>All or nothing: under its own name there is only a whole folder.</summary>
+    private void Write(TaskFolder folder, ImmutableArray<(FileReference Reference, ReadOnlyMemory<byte> Data)> files)
+    {
+        var unfinished = folder with { Path = folder.Path + Unfinished };
+        lock (_gate)
+            try
+            {
+                MakeRoot();
+                TaskFolder.Delete(unfinished.Path);
+                Directory.CreateDirectory(unfinished.Path, OwnerOnly);
+                foreach (var (file, (reference, data)) in unfinished.Files.Zip(files))
+                    Write(file.Path, reference, data);
+                Directory.Move(unfinished.Path, folder.Path);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                TaskFolder.Delete(unfinished.Path);
+                throw Refused($"cannot write the task's secrets and configs: {e.Message}", e);
+            }
+    }
+
+    /// <summary>Where others may write too, one of them may have made something of that name.</summary>
+    private void MakeRoot()
+    {
+        Directory.CreateDirectory(root);
+        if (new DirectoryInfo(root).LinkTarget is not null)
+            throw new IOException($"{root} is a symbolic link: remove it");
+        TaskFolder.Give(root, 0, 0, Passage);
+    }
+
+    private string FolderOf(TaskId task, string member = "") =>
+        Path.Combine(root, member.Length == 0 ? task.Value : $"{task}{MemberSeparator}{member}");
+
+    private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
+
+    private ProvidedValues ProvidedOf(TaskId task) => new(FolderOf(task) + ProvidedSuffix);
+
+    private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', MemberSeparator)[0]);
+
+    private ImmutableArray<SentFile> Contents(string kind, ImmutableArray<FileReference> named) =>
+    [
+        .. named.Select(one => new SentFile(one, Volatile.Read(ref _sent).GetValueOrDefault(one.Id)
+            ?? throw new RuntimeException(RuntimeFailure.NotYet, $"waiting for a manager to send {kind} {one.Name}"))),
+    ];
+
+    private ImmutableArray<SentFile> SecretContents(ContainerSpec container, TaskId task) =>
+    [
+        .. Contents("secret", container.Secrets).Select(file => file.Content.Driver.Length == 0 ? file : file with
+        {
+            Content = file.Content with { Data = ProvidedOf(task).Find(file.Content.Id) ?? throw Missing(task, file) },
+        }),
+    ];
+
+    private RuntimeException Missing(TaskId task, SentFile file)
+    {
+        var subject = $"secret {file.Reference.Name} from plugin {file.Content.Driver}";
+        return !_failures.TryGetValue((task, file.Content.Id), out var failure)
+            ? new(RuntimeFailure.NotYet, $"waiting for {subject}")
+            : failure.Kind == RuntimeFailure.NotYet ? new(failure.Kind, $"waiting for {subject}: {failure.Text}")
+            : Refused($"cannot store {subject}: {failure.Text}");
+    }
+
+    private static TemplateTexts TextsOf(
+        ContainerSpec container, ImmutableArray<SentFile> secrets, ImmutableArray<SentFile> configs) => new()
+    {
+        Variable = name => ValueOf(container.Env, name),
+        Secret = name => TextOf(secrets, name),
+        Config = name => TextOf(configs, name),
+    };
+
+    private static ReadOnlyMemory<byte> Fill(SentFile file, TemplateContext task)
+    {
+        var (reference, content) = file;
+        if (!content.IsTemplate)
+            return content.Data;
+        try
+        {
+            var template = Encoding.UTF8.GetString(content.Data.Span);
+            return Encoding.UTF8.GetBytes(TemplateExpander.ExpandFile(template, task));
+        }
+        catch (TemplateException e)
+        {
+            throw Refused($"template {reference.Name}: {e.Message}", e);
+        }
+    }
+
+    private static void Write(string path, FileReference reference, ReadOnlyMemory<byte> data)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!, OwnerOnly);
+        using (var file = new FileStream(path, new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserWrite,
+        }))
+            file.Write(data.Span);
+        TaskFolder.Give(path, Number(reference.User), Number(reference.Group), (UnixFileMode)(reference.Mode & 0xFFF));
+    }
+
+    /// <summary>The API has checked it.</summary>
+    private static uint Number(string text) => text.Length == 0 ? 0 : uint.Parse(text);
+
+    private static string? ValueOf(ImmutableArray<string> env, string name) => env
+        .LastOrDefault(entry => entry.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..];
+
+    private static string? TextOf(ImmutableArray<SentFile> files, string name) =>
+        files.Where(file => file.Reference.Target == name)
+            .Select(file => Encoding.UTF8.GetString(file.Content.Data.Span)).FirstOrDefault();
+
+    private static RuntimeException Refused(string message, Exception? inner = null) =>
+        new(RuntimeFailure.Rejected, message, inner);
+
+    private sealed record SentFile(FileReference Reference, TaskFileContent Content);
+}

@@ -1,0 +1,96 @@
+using System.Net;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.NodeAgent.Streams;
+
+/// <summary>
+/// Connects streams to managers. Concurrent streams never share a connection: one with a stalled reader would use up
+/// the connection's flow control window. One idle connection is kept, which saves polling a TLS handshake each time.
+/// </summary>
+internal sealed class StreamDialer(ClusterConnector connector) : IDisposable
+{
+    private const string Protocol = "swarmnet-stream";
+
+    private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _lock = new();
+    private (string Manager, HttpClient? Client) _idle;
+    private bool _isDisposed;
+
+    /// <summary>Sends an extended CONNECT request (RFC 8441).</summary>
+    /// <exception cref="HttpRequestException">the manager is unreachable, or no longer expects the stream</exception>
+    public async Task<Connection> DialAsync(StreamInvitation invitation, CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage(
+            HttpMethod.Connect,
+            new Uri($"{ClusterPaths.Streams}/{Uri.EscapeDataString(invitation.StreamId)}", UriKind.Relative))
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Headers = { Protocol = Protocol },
+        };
+        var client = TakeIdle(invitation.Manager) ?? connector.CreateStreamingClient(invitation.Manager, PingInterval);
+        HttpResponseMessage? response = null;
+        try
+        {
+            response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
+            var transport = await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(ct);
+            return new Connection(transport, isReusable =>
+            {
+                response.Dispose();
+                (isReusable ? SwapIdle(invitation.Manager, client) : client)?.Dispose();
+            });
+        }
+        catch
+        {
+            response?.Dispose();
+            client.Dispose();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+            _idle.Client?.Dispose();
+            _idle = default;
+        }
+    }
+
+    private HttpClient? TakeIdle(string manager)
+    {
+        lock (_lock)
+        {
+            if (_idle.Manager != manager)
+                return null;
+            var client = _idle.Client;
+            _idle = default;
+            return client;
+        }
+    }
+
+    /// <returns>the client that is not kept</returns>
+    private HttpClient? SwapIdle(string manager, HttpClient client)
+    {
+        lock (_lock)
+        {
+            if (_isDisposed)
+                return client;
+            var previous = _idle.Client;
+            _idle = (manager, client);
+            return previous;
+        }
+    }
+
+    internal sealed class Connection(Stream transport, Action<bool> release) : IDisposable
+    {
+        public Stream Transport => transport;
+
+        /// <summary>The stream has ended without an error.</summary>
+        public bool IsReusable { get; set; }
+
+        public void Dispose() => release(IsReusable);
+    }
+}

@@ -1,0 +1,109 @@
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Backups;
+using Orchestrator.NodeAgent.Engines;
+using Orchestrator.NodeAgent.Images;
+using Orchestrator.NodeAgent.Logs;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Orchestrator.NodeAgent.TaskAccess;
+using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Volumes.Moves;
+
+namespace Orchestrator.NodeAgent.Streams;
+
+/// <summary>The agent's handler for each kind of <see cref="StreamRequest"/>.</summary>
+internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, ImageAgent images)
+{
+    private readonly TaskLogReader _reader = new(agent, runners);
+    private readonly TaskAccessHandlers _access = new(agent, runners);
+    private readonly ResticAgent _restic =
+        new(agent.Runtime as IVolumeRuntime, agent.Options.DataDirectory, agent.Clock);
+    private readonly VolumeTransferAgent _transfers = VolumeTransferAgent.Of(agent);
+
+    public StreamHandler? For(StreamRequest request) => request switch
+    {
+        LogStreamRequest logs => OutputOnly((stream, ct) => LogSender.SendAsync(
+            stream, logs, (task, lines, life) => _reader.ReadAsync(task, logs.Options, lines, life), agent.Clock, ct)),
+        StatsStreamRequest stats => OutputOnly((stream, ct) => SendStatsAsync(stream, stats.Tasks, ct)),
+        EngineStreamRequest when agent.Runtime is DockerRuntime docker =>
+            (stream, ct) => EngineRelay.RunAsync(docker.Client, stream, ct),
+        ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
+        ImageStreamRequest image => images.For(image),
+        ResticStreamRequest { Operation: ResticOperation.BackUpStopped, Volume: { } volume } restic => (stream, ct) =>
+            runners.StoppedReads.RunAsync(volume.EngineName, life => _restic.ServeAsync(restic, stream, life), ct),
+        ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
+        VolumeTransferStreamRequest transfer => _transfers.For(transfer),
+        AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>
+        {
+            foreach (var entry in await log.SearchAsync(query, ct))
+                await FrameStream.WriteFrameAsync(stream, entry, ct);
+        }),
+        TrafficStreamRequest query when agent.Traffic is { } meter => OutputOnly(async (stream, ct) =>
+            await FrameStream.WriteFrameAsync(stream, await meter.ReadAsync(query, ct), ct)),
+        AccessLogStreamRequest query when agent.AccessLog is { } log => OutputOnly(async (stream, ct) =>
+        {
+            await foreach (var batch in log.ReadAsync(query, ct))
+                await FrameStream.WriteFrameAsync(stream, batch, ct);
+        }),
+        PluginStreamRequest query when agent.PluginHost is { } host => OutputOnly(async (stream, ct) =>
+        {
+            foreach (var report in host.Inspect(query.Name))
+                await FrameStream.WriteFrameAsync(stream, report, ct);
+        }),
+        _ => null,
+    };
+
+    /// <summary>Cancels a handler that reads nothing when the manager leaves: a quiet log would not notice.</summary>
+    public static StreamHandler OutputOnly(StreamHandler send) => async (stream, ct) =>
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var closed = CancelOnCloseAsync();
+        try
+        {
+            await send(stream, life.Token);
+            await stream.CompleteWritesAsync(life.Token);
+            await closed;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await closed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task CancelOnCloseAsync()
+        {
+            await stream.WaitForCloseAsync(life.Token);
+            life.CancelSoon();
+        }
+    };
+
+    /// <summary>Sends each result as it arrives, so that one slow container does not hide the others.</summary>
+    private async Task SendStatsAsync(NodeStream stream, ImmutableArray<TaskId> tasks, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task<TaskStats?>[] readings = [.. tasks.Select(task => TryReadStatsAsync(task, life.Token))];
+        try
+        {
+            await foreach (var reading in Task.WhenEach(readings))
+                if (await reading is { } stats)
+                    await FrameStream.WriteFrameAsync(stream, stats, ct);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await ((Task)Task.WhenAll(readings)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<TaskStats?> TryReadStatsAsync(TaskId task, CancellationToken ct)
+    {
+        try
+        {
+            return await _reader.ReadStatsAsync(task, ct);
+        }
+        catch (Exception e) when (e is RuntimeException or IOException or HttpRequestException)
+        {
+            return null; // typically, the container has just exited
+        }
+    }
+}

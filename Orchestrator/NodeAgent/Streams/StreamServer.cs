@@ -1,0 +1,119 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.NodeAgent.Streams;
+
+/// <summary>Serves a stream after its request was accepted. Returning closes the stream for writing.</summary>
+internal delegate Task StreamHandler(NodeStream stream, CancellationToken ct);
+
+/// <summary>
+/// Connects to the managers that invite this node, and runs a handler on each stream. Streams belong to the agent and
+/// not to its session, so they outlive a change of leader.
+/// </summary>
+/// <param name="handlerFor">returns null for a request that this agent cannot serve</param>
+internal sealed partial class StreamServer(AgentContext agent, Func<StreamRequest, StreamHandler?> handlerFor)
+{
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Streams.StreamServer");
+    private readonly Channel<StreamInvitation> _invitations =
+        Channel.CreateBounded<StreamInvitation>(agent.Options.MaxStreams * 2);
+
+    /// <summary>Never waits. Under overload the invitation is dropped, and the manager repeats it.</summary>
+    public void Invite(StreamInvitation invitation) => _invitations.Writer.TryWrite(invitation);
+
+    /// <summary>Runs until cancelled, and then resets all streams.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        using var dialer = new StreamDialer(ClusterConnector.ForNode(agent.Identity, agent.Clock));
+        var open = new Dictionary<string, Task>(StringComparer.Ordinal);
+        try
+        {
+            await foreach (var invitation in _invitations.Reader.ReadAllAsync(ct))
+            {
+                foreach (var (id, work) in open)
+                    if (work.IsCompleted)
+                        open.Remove(id);
+                // A refusal needs a connection too, so refusals have a limit of their own.
+                if (open.Count < agent.Options.MaxStreams * 2 && !open.ContainsKey(invitation.StreamId))
+                    open[invitation.StreamId] =
+                        RunStreamAsync(dialer, invitation, open.Count >= agent.Options.MaxStreams, ct);
+            }
+        }
+        finally
+        {
+            await Task.WhenAll(open.Values);
+        }
+    }
+
+    private async Task RunStreamAsync(
+        StreamDialer dialer, StreamInvitation invitation, bool isOverLimit, CancellationToken ct)
+    {
+        await Task.Yield();
+        try
+        {
+            await new CallEnd(agent.Clock).AwaitAsync(life => ServeAsync(dialer, invitation, isOverLimit, life), ct);
+        }
+        catch (OperationCanceledException) when (ct.IsCancellationRequested)
+        {
+            // The agent is stopping.
+        }
+        catch (HttpRequestException e) when (PeerException.In(e) is { } cause)
+        {
+            LogUnreachable(cause.Message);
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+        {
+            LogReset(invitation.Manager, e.Message);
+        }
+        catch (Exception e)
+        {
+            LogFailed(invitation.Manager, e);
+        }
+    }
+
+    private async Task ServeAsync(
+        StreamDialer dialer, StreamInvitation invitation, bool isOverLimit, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
+        using var handshake = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var connection = await dialer.DialAsync(invitation, handshake.Token);
+        await using var stream = new NodeStream(connection.Transport);
+        var handler = await ReadRequestAsync(stream, handshake.Token);
+        var error = isOverLimit ? $"the limit of {agent.Options.MaxStreams} open streams is reached"
+            : handler is null ? "this version of swarmnet does not support the request; upgrade the node"
+            : "";
+        await FrameStream.WriteFrameAsync(stream, new StreamResponse { Error = error }, handshake.Token);
+        if (error.Length == 0)
+            await handler!(stream, ct);
+        await stream.CompleteWritesAsync(ct);
+        // Closing first would discard the data that the manager has not read yet.
+        await stream.WaitForCloseAsync(ct);
+        connection.IsReusable = true;
+    }
+
+    private async Task<StreamHandler?> ReadRequestAsync(NodeStream stream, CancellationToken ct)
+    {
+        try
+        {
+            var request = await FrameStream.ReadFrameAsync<StreamRequest>(stream, FrameLimits.StreamHandshake, ct);
+            return request is null ? null : handlerFor(request);
+        }
+        catch (InvalidDataException)
+        {
+            return null; // a kind of request that a later version has added
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot open a stream to a manager: {Error}")]
+    private partial void LogUnreachable(string error);
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "a stream to the manager at {Manager} ended early: {Error}")]
+    private partial void LogReset(string manager, string error);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "the handler of a stream to the manager at {Manager} failed")]
+    private partial void LogFailed(string manager, Exception e);
+}

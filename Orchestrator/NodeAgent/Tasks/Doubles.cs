@@ -1,0 +1,82 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>
+/// Containers that somebody started with a task's labels beside the task's own: they would work on the same volumes.
+/// They are stopped, and stay for whoever made them.
+/// </summary>
+internal sealed partial class Doubles(AgentContext agent)
+{
+    /// <summary>For the runtime, beside what the task takes to stop.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly Signal _found = new(agent.Clock);
+    private readonly ILogger _log = agent.Loggers.For("Agents.Doubles");
+    private ImmutableArray<TaskCopy> _running = [];
+
+    /// <summary>What the newest look has found, in place of what earlier ones did.</summary>
+    public void Take(ImmutableArray<TaskCopy> running)
+    {
+        ImmutableInterlocked.InterlockedExchange(ref _running, running);
+        if (!running.IsEmpty)
+            _found.Set();
+    }
+
+    /// <summary>Until cancelled. One that takes long to stop holds up no other.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        var stops = new Dictionary<string, Task>(StringComparer.Ordinal);
+        try
+        {
+            while (true)
+            {
+                await _found.WaitAsync(ct);
+                foreach (var ended in stops.Where(stop => stop.Value.IsCompleted).ToArray())
+                    stops.Remove(ended.Key);
+                foreach (var found in ImmutableInterlocked.InterlockedExchange(ref _running, []))
+                {
+                    if (!stops.ContainsKey(found.ContainerId))
+                        stops[found.ContainerId] = StopAsync(found, ct);
+                }
+            }
+        }
+        finally
+        {
+            await Task.WhenAll(stops.Values);
+        }
+    }
+
+    private async Task StopAsync(TaskCopy found, CancellationToken ct)
+    {
+        LogStops(found.ContainerId, found.Task.TaskId.Value);
+        try
+        {
+            await Timed.RunAsync(
+                async token =>
+                {
+                    await agent.Runtime.StopAsync(found.ContainerId, found.Task.Grace, token);
+                    return true;
+                },
+                found.Task.Grace + Patience,
+                agent.Clock,
+                ct);
+        }
+        catch (RuntimeException e)
+        {
+            LogNotStopped(found.ContainerId, e.Message); // the next look finds it again
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "stopping container {Container}: it has the labels of task {Task} but does not belong to that task")]
+    private partial void LogStops(string container, string task);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot stop container {Container} yet: {Error}")]
+    private partial void LogNotStopped(string container, string error);
+}
+
+/// <param name="Task">whose labels it has</param>
+internal sealed record TaskCopy(TaskRecord Task, string ContainerId);

@@ -1,0 +1,94 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>
+/// What the agent and <see cref="LockedFence"/> tell each other. The files hold no secret and are never encrypted. They
+/// need no flush, because no task survives the host.
+/// </summary>
+/// <param name="directory">the agent's</param>
+internal sealed partial class ExclusiveTaskFiles(string directory, ILogger log)
+{
+    /// <summary>A line for each exclusive task: its id, and its stop grace period in ticks.</summary>
+    private readonly string _tasks = Path.Combine(directory, "exclusive");
+
+    /// <summary>A line for each task that was stopped while the manager was locked: its id.</summary>
+    private readonly string _fenced = Path.Combine(directory, "fenced");
+
+    private string? _saved;
+    private bool _isFailing;
+
+    /// <summary>Records the exclusive tasks that have not ended. Writes only after a change.</summary>
+    public void Save(IEnumerable<TaskRecord> tasks)
+    {
+        var text = string.Concat(tasks
+            .Where(task => !task.Status.State.IsTerminal()
+                && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels))
+            .Select(task => FormattableString.Invariant($"{task.Assignment.TaskId.Value} {task.Grace.Ticks}\n"))
+            .Order(StringComparer.Ordinal));
+        if (text != _saved && ((text.Length == 0 && !File.Exists(_tasks)) || TryWrite(_tasks, text)))
+            _saved = text;
+    }
+
+    /// <summary>The stop grace period of each recorded task.</summary>
+    public Dictionary<TaskId, TimeSpan> Load()
+    {
+        var tasks = new Dictionary<TaskId, TimeSpan>();
+        foreach (var line in Read(_tasks))
+            if (line.Split(' ') is [var id, var grace]
+                && long.TryParse(grace, CultureInfo.InvariantCulture, out var ticks))
+                tasks[new TaskId(id)] = new TimeSpan(ticks);
+        return tasks;
+    }
+
+    public void AddFenced(IEnumerable<TaskId> tasks) =>
+        TryWrite(_fenced, string.Join('\n', Read(_fenced).Union(tasks.Select(task => task.Value))));
+
+    /// <summary>Without the mark, a task that exited with 0 on the stop signal would count as complete.</summary>
+    public ImmutableArray<TaskRecord> MarkFenced(ImmutableArray<TaskRecord> tasks)
+    {
+        var fenced = Read(_fenced).ToHashSet(StringComparer.Ordinal);
+        return
+        [
+            .. tasks.Select(task => fenced.Contains(task.Assignment.TaskId.Value)
+                ? task with { Fenced = "stopped by its node: the manager was locked" }
+                : task),
+        ];
+    }
+
+    private string[] Read(string path)
+    {
+        try
+        {
+            return File.Exists(path) ? File.ReadAllLines(path) : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            LogFailed(path, e.Message);
+            return [];
+        }
+    }
+
+    private bool TryWrite(string path, string text)
+    {
+        try
+        {
+            File.WriteAllText(path + ".next", text);
+            File.Move(path + ".next", path, overwrite: true);
+            _isFailing = false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (!_isFailing)
+                LogFailed(path, e.Message);
+            _isFailing = true;
+        }
+        return !_isFailing;
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "cannot access {Path}, which a locked manager needs for its exclusive tasks: {Error}")]
+    private partial void LogFailed(string path, string error);
+}

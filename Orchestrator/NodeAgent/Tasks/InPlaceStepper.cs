@@ -1,0 +1,141 @@
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Stops the main container and the sidecars without ending the task. A pod keeps its network.</summary>
+/// <param name="Unhealthy">stops only the main container, which has failed a health check or probe</param>
+public sealed record SuspendTask(bool Unhealthy = false) : Step.Call;
+
+/// <summary>Starts the sidecars and the main container again, unless they run.</summary>
+public sealed record RestartTask : Step.Call;
+
+/// <summary>
+/// Stops and restarts the containers of a task that continues: for a <see cref="Suspension"/>, and for an
+/// <see cref="Assignment.InPlaceRestart"/>. Pure.
+/// </summary>
+internal static class InPlaceStepper
+{
+    /// <param name="main">the step that the main container would take otherwise</param>
+    /// <returns>null if that step applies</returns>
+    public static Step? Decide(TaskRecord task, ContainerFinding seen, Step main, DateTimeOffset now)
+    {
+        if (task is not { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
+            || task.Assignment.Desired >= TaskState.Shutdown || task.Pod?.Ending is not null)
+            return null;
+        if (task.Assignment is { Suspension: { } wanted, DefersSuspension: false }
+            && wanted.PhaseIn(task.Status) is null)
+            return new Step.Report(Restarting(task, $"stopped: {wanted.Reason}", now) with
+            {
+                Suspension = new() { Number = wanted.Number, Since = now },
+            });
+        // In the other cases, the ordinary step inspects the containers or reports their removal.
+        if (seen is not ContainerFinding.Seen found || (task.IsPod && seen.Members is null))
+            return null;
+        if (IsSuspended(task))
+            return Suspend(task, found, now);
+        if (task.RestartAt is { } due)
+            return Restart(task, due, now);
+        return AfterFailure(task, found, main, now);
+    }
+
+    /// <summary>The task is stopping or stopped, and will start again.</summary>
+    public static bool IsDown(TaskRecord task) =>
+        !task.Status.State.IsTerminal() && (IsSuspended(task) || task.RestartAt is not null);
+
+    /// <summary>The task's latest suspension is over, so it may write to the volume.</summary>
+    public static bool HasResumed(TaskRecord task, string engineName) =>
+        task.Status.Suspension?.Phase == SuspensionPhase.Resumed && !task.Status.State.IsTerminal()
+        && VolumesOf(task.Assignment).Contains(engineName);
+
+    /// <summary>Also after a suspension is withdrawn, because a former leader's stream may still be open.</summary>
+    /// <returns>names in the engine</returns>
+    public static IEnumerable<string> VolumesOf(Assignment task) =>
+        task.RequiredVolumes.Select(volume => volume.EngineName).Concat(task.Suspension?.Volumes ?? []);
+
+    /// <summary>Probe results of the previous run no longer count.</summary>
+    public static TaskRecord Restarted(TaskRecord task) => task with
+    {
+        RestartAt = null, Started = true, DrainingSince = null,
+        Unhealthy = false, IsReady = false, Unready = "", Lifeless = "",
+    };
+
+    private static TaskStatus Restarting(TaskRecord task, string error, DateTimeOffset now) => task.Status with
+    {
+        IsRestarting = true,
+        Message = "waiting to start again",
+        Error = error,
+        Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,
+    };
+
+    private static bool IsSuspended(TaskRecord task) =>
+        task.Status.Suspension is { Phase: not SuspensionPhase.Resumed };
+
+    private static Step Suspend(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    {
+        var progress = task.Status.Suspension!;
+        var runs = (seen.Members ?? []).Append(seen.Container)
+            .Any(container => container is { State: ContainerState.Running, Member: not PodRole.Pause });
+        // The limit does not shorten the grace period: a database must be able to shut down cleanly.
+        if (runs && progress.Phase == SuspensionPhase.Stopping)
+            return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();
+        var deadline = DeadlineOf(task, progress, now);
+        if (runs || deadline <= now)
+            return Enter(SuspensionPhase.Resumed, "not ready: starting again") with { RestartAt = now };
+        return progress.Phase == SuspensionPhase.Stopping
+            ? Enter(SuspensionPhase.Stopped, task.Status.Error)
+            : new Step.Wait(deadline) { IsWatching = true };
+
+        Step.Report Enter(SuspensionPhase phase, string error) => new(task.Status with
+        {
+            Error = error,
+            Suspension = progress with { Phase = phase },
+            Container = new ContainerStatus { ContainerId = task.ContainerId },
+            Containers = new PodView(task, seen).Statuses,
+        });
+    }
+
+    /// <returns>null for an exclusive task, which must not run without a manager</returns>
+    private static DateTimeOffset? DeadlineOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
+    {
+        if (task.Assignment.Suspension is not { } wanted)
+            return now;
+        if (IsExclusive(task))
+            return null;
+        // If the clock was set back, the time that has passed is unknown.
+        return now < progress.Since ? now : progress.Since + wanted.Limit;
+    }
+
+    private static Step Restart(TaskRecord task, DateTimeOffset due, DateTimeOffset now)
+    {
+        if (IsExclusive(task) && task.Assignment.Desired <= TaskState.Ready)
+            return new Step.Wait(null);
+        return due > now && due <= now + PodProgress.Restart.Cap ? new Step.Wait(due) : new RestartTask();
+    }
+
+    private static Step? AfterFailure(TaskRecord task, ContainerFinding.Seen seen, Step main, DateTimeOffset now)
+    {
+        if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts
+            || (task.IsPod && new PodView(task, seen).Pause?.State != ContainerState.Running))
+            return null;
+        if (main is Step.Stop { Unhealthy: true })
+            return new SuspendTask(Unhealthy: true);
+        if (seen.Container is not { State: ContainerState.Exited } ended || main is not Step.Report { Status: var end }
+            || (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure))
+            return null;
+        var shortRuns = (ended.FinishedAt ?? now) - ended.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
+        var reason = end.Error.Length > 0 ? end.Error : "the container has exited";
+        var status = Restarting(task, $"restarting: {reason}", now) with
+        {
+            Container = end.Container,
+            Restarts = task.Status.Restarts + 1,
+        };
+        return new Step.Report(status)
+        {
+            RestartAt = now + PodProgress.Restart.Delay(shortRuns, chance: 0), ShortRuns = shortRuns,
+        };
+    }
+
+    private static bool IsExclusive(TaskRecord task) => ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels);
+}

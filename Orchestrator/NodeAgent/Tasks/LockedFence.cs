@@ -1,0 +1,73 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Sessions;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Does the work of <see cref="Fence"/> on a locked manager, which has no agent.</summary>
+/// <param name="directory">the agent's</param>
+internal sealed partial class LockedFence(string directory, Func<HostUptime> uptime, TimeProvider time, ILogger log)
+{
+    /// <summary>For a call to the runtime, in addition to a task's stop grace period.</summary>
+    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>A timer cannot hold every grace period.</summary>
+    private static readonly TimeSpan LongestGrace = TimeSpan.FromDays(1);
+
+    private readonly ExclusiveTaskFiles _files = new(directory, log);
+    private readonly ManagerLease _lease = new(Path.Combine(directory, ManagerLease.FileName), uptime, log);
+    private bool _hasFailed;
+
+    public bool HasTasks => _files.Load().Count > 0;
+
+    public bool IsDue => _lease.IsOver;
+
+    /// <returns>true when no exclusive task runs any more</returns>
+    public async Task<bool> TryStopAsync(IContainerRuntime runtime, CancellationToken ct)
+    {
+        var graces = _files.Load();
+        try
+        {
+            using var limit = new CancellationTokenSource(CallLimit, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+            var running = (await runtime.ListAsync(either.Token))
+                .Where(task => task.State == ContainerState.Running && graces.ContainsKey(task.TaskId)).ToArray();
+            _files.AddFenced(running.Select(task => task.TaskId));
+            await Task.WhenAll(running.GroupBy(container => container.TaskId)
+                .Select(task => StopAsync(runtime, task, graces[task.Key], ct)));
+            return true;
+        }
+        catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)
+        {
+            if (!_hasFailed)
+                LogFailed(e.Message);
+            _hasFailed = true;
+            return false;
+        }
+    }
+
+    /// <summary>The order of a pod's sidecars is unknown here, so they stop together, after the main container.
+    /// </summary>
+    private async Task StopAsync(
+        IContainerRuntime runtime, IGrouping<TaskId, ContainerObservation> task, TimeSpan grace, CancellationToken ct)
+    {
+        LogFenced(task.Key.Value);
+        using var limit = new CancellationTokenSource(grace < LongestGrace ? grace + CallLimit : LongestGrace, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        var (began, left) = (time.GetTimestamp(), grace);
+        foreach (var stage in task.GroupBy(one => one.Member switch { "" => 0, PodRole.Pause => 2, _ => 1 })
+            .OrderBy(stage => stage.Key))
+        {
+            await Task.WhenAll(stage.Select(container => runtime.StopAsync(container.ContainerId, left, either.Token)));
+            left = TimeSpan.FromTicks(Math.Max(0, (grace - time.GetElapsedTime(began)).Ticks));
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "stopping exclusive task {Task}: this manager is locked, and another node may take over the task")]
+    private partial void LogFenced(string task);
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "cannot stop the exclusive tasks of this locked manager, retrying: {Error}")]
+    private partial void LogFailed(string error);
+}

@@ -1,0 +1,204 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Owns the runners and the work they do.</summary>
+internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
+{
+    /// <summary>After a failure of a runner: it goes on, but not in a tight loop.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _lock = new();
+    private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
+    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed = [];
+    private readonly Dictionary<TaskRunner, Task> _work = [];
+    private readonly Signal _emptied = new(agent.Clock);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
+    private StoppedReads? _stoppedReads;
+    private bool _listed;
+    private volatile bool _anyShares;
+
+    public TaskScratch Scratch => calls.Scratch;
+
+    public StoppedReads StoppedReads => LazyInitializer.EnsureInitialized(ref _stoppedReads, () => new(Records));
+
+    public TaskRunner? Find(TaskId task) => _runners.GetValueOrDefault(task);
+
+    public IEnumerable<TaskRunner> All() => _runners.Select(pair => pair.Value);
+
+    public ImmutableArray<TaskRecord> Records() => [.. All().Select(runner => runner.View.Task)];
+
+    /// <param name="found">what the runtime has; null when it does not answer</param>
+    public void Restore(ImmutableArray<TaskRecord> tasks, IReadOnlyList<ContainerObservation>? found)
+    {
+        lock (_lock)
+        {
+            _listed = found is not null;
+            foreach (var containers in (found ?? []).GroupBy(container => container.TaskId))
+                _unclaimed[containers.Key] = [.. containers];
+            foreach (var task in tasks)
+                Add(task.AfterRestart(), isFresh: true);
+        }
+    }
+
+    /// <summary>Takes a new or changed task over; what is known of it then.</summary>
+    public TaskRecord Assign(Assignment wanted)
+    {
+        lock (_lock)
+        {
+            if (Find(wanted.TaskId) is not { } runner)
+                return Add(TaskRecord.New(wanted), isFresh: false);
+            runner.Assign(wanted);
+            return runner.View.Task;
+        }
+    }
+
+    /// <summary>A container whose task nobody knows: a runner of its own gets rid of it, or of its whole pod.</summary>
+    public void CleanUp(ContainerObservation container, bool isPod)
+    {
+        lock (_lock)
+        {
+            _unclaimed[container.TaskId] = [container];
+            var leftover = TaskRecord.Leftover(container.TaskId, isPod ? "" : container.ContainerId);
+            if (Find(container.TaskId) is null)
+                Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isFresh: false);
+        }
+    }
+
+    /// <summary>Until cancelled; completes when all work of the runners has ended.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        try
+        {
+            await Task.Delay(Timeout.InfiniteTimeSpan, agent.Clock, ct);
+        }
+        finally
+        {
+            await _stop.CancelAsync();
+            Task[] rest;
+            lock (_lock)
+                rest = [.. _work.Values];
+            await Task.WhenAll(rest);
+        }
+    }
+
+    public async Task WhenEmptyAsync(CancellationToken ct)
+    {
+        while (!_runners.IsEmpty)
+            await _emptied.WaitAsync(ct);
+    }
+
+    public void Dispose() => _stop.Dispose();
+
+    /// <param name="isFresh">the listing is of this moment</param>
+    private TaskRecord Add(TaskRecord task, bool isFresh)
+    {
+        ImmutableArray<ContainerObservation>? listed =
+            _unclaimed.Remove(task.TaskId, out var found) ? found : _listed ? [] : null;
+        if (task.Boot.Length == 0)
+            task = task with { Boot = agent.Uptime().Boot };
+        // A listing does not say why a container ended.
+        isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
+        var view = TaskProgress.TakeUp(task, listed, isFresh);
+        _anyShares |= !task.Assignment.Shared.IsEmpty;
+        var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
+        {
+            ReasonToWait = ReasonToWait, BeforeRestart = BeforeRestartAsync,
+        };
+        _runners[task.TaskId] = runner;
+        if (!_stop.IsCancellationRequested)
+            _work[runner] = WorkAsync(runner, _stop.Token);
+        events.Changed();
+        return view.Task;
+    }
+
+    private async Task WorkAsync(TaskRunner runner, CancellationToken ct)
+    {
+        // Whoever assigns does not wait for the first steps.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        while (!ct.IsCancellationRequested)
+        {
+            try
+            {
+                await runner.RunAsync(ct);
+                await calls.ReleaseAsync(runner.TaskId, ct);
+                Remove(runner);
+                return;
+            }
+            catch (OperationCanceledException) when (ct.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (NetworkException e)
+            {
+                LogNotReleased(runner.TaskId.Value, e.Message);
+            }
+            catch (Exception e)
+            {
+                LogDefect(runner.TaskId.Value, e);
+            }
+            await Task.Delay(Pause, agent.Clock, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>When a task runs, those that share something of it need not wait any more.</summary>
+    private void StatusChanged(TaskId task, TaskStatus status)
+    {
+        events.StatusChanged(task, status);
+        if (status.State.IsTerminal())
+            agent.Files.Remove(task);
+        if (status.State != TaskState.Running || !_anyShares)
+            return;
+        foreach (var runner in All())
+            if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
+                runner.Retry();
+    }
+
+    private string? ReasonToWait(Assignment task)
+    {
+        if (StrayTasks.Block(All().Select(runner => runner.View), task))
+            return "waiting for the previous task's container to stop";
+        var stopped = task.Shared.FirstOrDefault(
+            shared => Find(shared.TaskId) is { } owner && InPlaceStepper.IsDown(owner.View.Task));
+        return stopped is null ? null : $"waiting for the task of {stopped.Service} to start again";
+    }
+
+    private Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
+    {
+        // Without a pause container, the task gets a new network namespace.
+        foreach (var runner in _anyShares && !task.IsPod ? All() : [])
+            if (runner.View is { Seen.AnyRuns: true, Task: var other } && SharesNetwork(other.Assignment, task.TaskId)
+                && (other.IsPod || !InPlaceStepper.IsDown(other)))
+                runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
+        return StoppedReads.EndAsync(task.Assignment, ct);
+    }
+
+    private static bool SharesNetwork(Assignment task, TaskId owner) =>
+        RuntimeCalls.SourcesOf(task).Any(source => source.TaskId == owner && source.Dependency.Network);
+
+    private void Remove(TaskRunner runner)
+    {
+        lock (_lock)
+        {
+            _runners.TryRemove(KeyValuePair.Create(runner.TaskId, runner));
+            _work.Remove(runner);
+        }
+        events.Changed();
+        if (_runners.IsEmpty)
+            _emptied.Set();
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning,
+        Message = "task {Task} has ended but is still attached to its networks, retrying: {Error}")]
+    private partial void LogNotReleased(string task, string error);
+
+    [LoggerMessage(Level = LogLevel.Error,
+        Message = "task {Task}: an internal error in swarmnet interrupted its processing, resuming")]
+    private partial void LogDefect(string task, Exception e);
+}

@@ -1,0 +1,365 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Templates;
+using Orchestrator.Core.Templating;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Makes the calls that tasks need, not too many at once.</summary>
+internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirectory directory, Func<NodeDescription> node)
+    : IDisposable
+{
+    /// <summary>A pull may take long; it can be cancelled by what the managers want.</summary>
+    private static readonly TimeSpan PrepareLimit = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan InspectLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>Stops mostly wait, so more of them may do it at once.</summary>
+    private const int StopsForEachCall = 4;
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.RuntimeCalls");
+    private readonly SemaphoreSlim _prepares = new(agent.Options.Parallelism);
+    private readonly SemaphoreSlim _changes = new(agent.Options.Parallelism);
+    private readonly SemaphoreSlim _stops = new(agent.Options.Parallelism * StopsForEachCall);
+    private readonly PodInspector _pods = new(agent);
+    private readonly GracefulStop _graceful = new(agent);
+
+    public TaskScratch Scratch { get; } = new(agent);
+
+    /// <summary>The container as it is after a look or a preparation; else null.</summary>
+    /// <exception cref="RuntimeException">the runtime refused or did not answer</exception>
+    public async Task<ContainerObservation?> MakeAsync(TaskRecord task, Step.Call call, CancellationToken ct)
+    {
+        if (call is Step.Locate)
+            return (await directory.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
+                ? await Timed.RunAsync(
+                    token => Interruptions.CheckAsync(agent, task, located, token), InspectLimit, agent.Clock, ct)
+                : null;
+        if (call is Step.Probe probe)
+            return ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null;
+        if (call is ScanPorts scan)
+            return scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] };
+        if (call is Step.Drain drain)
+            return (!drain.OnlyProxied && ListeningPorts.AreInUse(drain.Container.Pid, drain.OnlyUnserved))
+                || (drain.WaitsForProxies && ListeningPorts.HaveProxiedRequests(drain.Container.Pid))
+                    ? drain.Container
+                    : null;
+        var gate = GateOf(call);
+        await gate.WaitAsync(ct);
+        using var span = AgentInstruments.Begin(call, task.Assignment);
+        try
+        {
+            var begin = Stopwatch.GetTimestamp();
+            var made = await Timed.RunAsync(
+                token => MakeNowAsync(task, call, token), LimitOf(task, call), agent.Clock, ct);
+            AgentInstruments.Count(call, begin);
+            if (call is not Step.Inspect && _log.IsEnabled(LogLevel.Debug))
+                LogDone(_log, task.Assignment.TaskName, call.GetType().Name, Stopwatch.GetElapsedTime(begin));
+            return made;
+        }
+        catch (NetworkException e)
+        {
+            // It passes without the task's doing: the runtime is well, and the task waits.
+            throw new RuntimeException(RuntimeFailure.NotYet, $"network: {e.Message}", e);
+        }
+        finally
+        {
+            gate.Release();
+        }
+    }
+
+    /// <inheritdoc cref="PodInspector.InspectAsync"/>
+    /// <exception cref="RuntimeException">the runtime did not respond</exception>
+    public async Task<ImmutableArray<ContainerObservation>> InspectPodAsync(TaskRecord task, CancellationToken ct)
+    {
+        await _changes.WaitAsync(ct);
+        try
+        {
+            return await Timed.RunAsync(token => _pods.InspectAsync(task, token), InspectLimit, agent.Clock, ct);
+        }
+        finally
+        {
+            _changes.Release();
+        }
+    }
+
+    /// <summary>Nothing is left of the task in the runtime: what was made ready for it goes too.</summary>
+    public async Task ReleaseAsync(TaskId task, CancellationToken ct)
+    {
+        agent.Files.Remove(task);
+        await agent.Network.ReleaseAsync(task, ct);
+        await Scratch.DeleteAsync(task, ct);
+    }
+
+    public void Dispose()
+    {
+        _prepares.Dispose();
+        _changes.Dispose();
+        _stops.Dispose();
+    }
+
+    private SemaphoreSlim GateOf(Step.Call call) => call switch
+    {
+        Step.Prepare => _prepares,
+        Step.Stop or StopSidecar or SuspendTask => _stops,
+        _ => _changes,
+    };
+
+    private static TimeSpan LimitOf(TaskRecord task, Step.Call call) => call switch
+    {
+        Step.Prepare => PrepareLimit,
+        Step.Stop stop => stop.Grace + ChangeLimit,
+        SuspendTask => task.Grace + ChangeLimit,
+        StopSidecar => GracefulStop.RestartGrace(task) + ChangeLimit,
+        Step.Inspect => InspectLimit,
+        _ => ChangeLimit,
+    };
+
+    private async Task<ContainerObservation?> MakeNowAsync(TaskRecord task, Step.Call call, CancellationToken ct)
+    {
+        switch (call)
+        {
+            case Step.Prepare:
+                var notice = "";
+                var id = await PrepareAsync(task, text => notice = text, ct);
+                return new ContainerObservation(id, task.TaskId, ContainerState.Created) { Notice = notice };
+            case Step.Start start:
+                await BeforeStartAsync(task.Assignment, member: null, ct);
+                await agent.Runtime.StartAsync(start.ContainerId, ct);
+                return null;
+            case StartMember start:
+                await StartMemberAsync(task.Assignment, start, ct);
+                return null;
+            case Step.Stop stop:
+                await StopAsync(task, stop, ct);
+                return null;
+            case StopSidecar stop:
+                if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } sidecar)
+                    await _graceful.RunAsync(task, [sidecar], GracefulStop.RestartGrace(task), ct);
+                return null;
+            case SuspendTask suspend:
+                await SuspendAsync(task, suspend, ct);
+                return null;
+            case RestartTask:
+                await RestartAsync(task, ct);
+                return null;
+            case Step.Remove when task.IsPod:
+                // The pause container last: the others use its namespaces.
+                foreach (var container in (await _pods.ListAsync(task, ct)).OrderBy(one => one.Member == PodRole.Pause))
+                    await agent.Runtime.RemoveAsync(container.ContainerId, ct);
+                return null;
+            case Step.Remove remove:
+                await agent.Runtime.RemoveAsync(remove.ContainerId, ct);
+                return null;
+            case Step.Inspect inspect:
+                return await agent.Runtime.InspectAsync(inspect.ContainerId, ct) is { } found
+                    ? await Interruptions.CheckAsync(agent, task, LocalPorts.AddTo(found, task), ct)
+                    : null;
+            default:
+                throw new UnreachableException($"unknown call: {call}");
+        }
+    }
+
+    /// <summary>The main container is created last: if it exists, the whole pod does.</summary>
+    /// <returns>the id of the main container</returns>
+    private async Task<string> PrepareAsync(TaskRecord record, Action<string> notify, CancellationToken ct)
+    {
+        var task = record.Assignment;
+        var main = ToRuntime(task, member: null);
+        // Before anything is created: any of them may be rejected, or lack a secret.
+        var members = task.Template.PodContainers()
+            .Select(member => (member.Name, Wanted: Named(member.Name, () => ToRuntime(task.ViewOf(member), member))))
+            .ToArray();
+        main = await JoinAsync(main with { Notify = notify }, task, ct);
+        await Scratch.CreateAsync(
+            [.. main.Scratch, .. members.SelectMany(one => one.Wanted.Scratch)], starts: false, ct);
+        if (!record.IsPod)
+            return await agent.Runtime.PrepareAsync(main, ct);
+        var role = new PodRole("", await agent.Runtime.PrepareAsync(PodRole.PauseFor(main), ct))
+        {
+            SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels),
+        };
+        foreach (var (name, wanted) in members)
+            await NamedAsync(name, () => agent.Runtime.PrepareAsync(
+                wanted with
+                {
+                    Name = $"{main.Name}.{name}", Pod = role with { Member = name }, ResolverFile = main.ResolverFile,
+                    Notify = text => notify($"container {name}: {text}"),
+                },
+                ct));
+        return await agent.Runtime.PrepareAsync(main with { Pod = role }, ct);
+    }
+
+    private Task StartMemberAsync(Assignment task, StartMember start, CancellationToken ct) =>
+        task.Template.PodContainers().FirstOrDefault(member => member.Name == start.Name) is not { } member
+            ? agent.Runtime.StartAsync(start.ContainerId, ct)
+            : NamedAsync(start.Name, async () =>
+            {
+                await BeforeStartAsync(task.ViewOf(member), member, ct);
+                await (start.IsRestart
+                    ? agent.Runtime.RestartAsync(start.ContainerId, ct)
+                    : agent.Runtime.StartAsync(start.ContainerId, ct));
+            });
+
+    /// <param name="task">the view of the container</param>
+    private Task BeforeStartAsync(Assignment task, PodContainer? member, CancellationToken ct)
+    {
+        agent.Files.Require(task.TaskId, task.Template.Container, member?.Name ?? "");
+        agent.Files.RequireAccount(task);
+        return task.Template.Container.Mounts.Any(PodFeatures.IsScratch)
+            ? Scratch.CreateAsync(Scratch.Plan(task, member, TemplateContext.Of(task, node())), starts: true, ct)
+            : Task.CompletedTask;
+    }
+
+    private async Task StopAsync(TaskRecord task, Step.Stop stop, CancellationToken ct)
+    {
+        if (!GracefulStop.AppliesTo(task))
+            await agent.Runtime.StopAsync(stop.ContainerId, stop.Grace, ct);
+        else if (task.Fenced.Length > 0)
+            await _graceful.FenceAsync(task, ct);
+        else if (task.IsPod)
+            await _graceful.RunAsync(task, await _pods.ListAsync(task, ct), stop.Grace, ct);
+        else if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } container)
+            await _graceful.RunAsync(task, [container], stop.Grace, ct);
+    }
+
+    private async Task SuspendAsync(TaskRecord task, SuspendTask suspend, CancellationToken ct)
+    {
+        if (task.IsPod && !suspend.Unhealthy)
+            await _graceful.RunAsync(
+                task, (await _pods.ListAsync(task, ct)).Where(one => one.Member != PodRole.Pause), task.Grace, ct);
+        else if (await agent.Runtime.InspectAsync(task.ContainerId, ct) is { } main)
+            await _graceful.RunAsync(task, [main], task.Grace, ct);
+    }
+
+    private async Task RestartAsync(TaskRecord task, CancellationToken ct)
+    {
+        // Its secrets and networks are gone, and the managers may have replaced it.
+        if (task.Boot != agent.Uptime().Boot)
+            throw new RuntimeException(RuntimeFailure.Rejected, "ended by a shutdown of the host");
+        if (task.IsPod)
+        {
+            var pod = new PodView(task, ContainerFinding.Absent with { Members = await _pods.ListAsync(task, ct) });
+            if (pod.Pause?.State != ContainerState.Running)
+                throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
+            foreach (var (spec, record, _) in pod.Members.Where(member => member.IsSidecar && !member.IsRunning))
+                await StartMemberAsync(task.Assignment, new(spec.Name, record.ContainerId, IsRestart: true), ct);
+        }
+        await BeforeStartAsync(task.Assignment, member: null, ct);
+        await agent.Runtime.RestartAsync(task.ContainerId, ct);
+    }
+
+    private static RuntimeTask Named(string member, Func<RuntimeTask> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (RuntimeException e)
+        {
+            throw Of(member, e);
+        }
+    }
+
+    private static async Task NamedAsync(string member, Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+        catch (RuntimeException e)
+        {
+            throw Of(member, e);
+        }
+    }
+
+    private static RuntimeException Of(string member, RuntimeException e) =>
+        new(e.Failure, $"container {member}: {e.Message}", e);
+
+    private async Task<RuntimeTask> JoinAsync(RuntimeTask wanted, Assignment task, CancellationToken ct)
+    {
+        if (task.Networks.IsEmpty)
+            return wanted;
+        var ready = await agent.Network.PrepareAsync(
+            new TaskNetworks(task.TaskId, task.Networks, wanted.Container.Dns), ct);
+        return wanted with
+        {
+            Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntime)],
+            ResolverFile = ready.ResolverFile,
+        };
+    }
+
+    private static RuntimeNetwork ToRuntime(AssignedNetwork joined, string attachment) =>
+        new(joined.Network.Id, EngineNames.Of(joined.Network.Namespace, joined.Network.Name), attachment)
+        {
+            Aliases = joined.Aliases,
+            ForeignDriver = joined.Network.ForeignDriver,
+            ConfigFrom = joined.Network.ConfigFrom,
+            Options = joined.Network.Options,
+            DriverOptions = joined.DriverOptions,
+        };
+
+    /// <summary>An engine refuses a limit above its number of CPUs, although such a limit always holds.</summary>
+    private ResourceLimits WithinNode(ResourceLimits limits) =>
+        node().Resources.NanoCpus is > 0 and var cpus && limits.NanoCpus > cpus
+            ? limits with { NanoCpus = cpus }
+            : limits;
+
+    /// <param name="task">the view of the container</param>
+    /// <param name="member">null for the main container</param>
+    private RuntimeTask ToRuntime(Assignment task, PodContainer? member)
+    {
+        var isForItself = LocalPorts.IsForItself(task);
+        try
+        {
+            var context = TemplateContext.Of(task, node());
+            var container = TemplateExpander.Expand(task.Template.Container, context);
+            container = container with { Mounts = container.Mounts.RemoveAll(PodFeatures.IsScratch) };
+            container = ContainerSetup.Apply(TaskIsolation.Apply(task, container), context, agent.Files);
+            if (agent.Sockets is { } sockets)
+                container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
+            return new RuntimeTask(
+                task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
+                task.TaskName, GrantedResources.AddTo(container, task.Granted))
+            {
+                Limits = WithinNode(task.Template.Resources?.Limits ?? new()),
+                HostPorts = isForItself ? [] : task.HostPorts,
+                OwnPorts = isForItself ? [.. task.HostPorts, .. task.IngressPorts] : [],
+                Namespace = task.Namespace,
+                NodeNetwork = task.NodeNetwork,
+                Domain = IdentityOptions.DomainOf(task),
+                Devices = GrantedResources.DevicesOf(task.Granted),
+                LogDriver = task.Template.LogDriver,
+                Shared = SourcesOf(task),
+                Privileges = PrivilegeGate.Grant(agent, task),
+                Files = agent.Files.Prepare(container, context, member?.Name ?? ""),
+                Scratch = Scratch.Plan(task, member, context),
+                RegistryAuth = task.RegistryAuth,
+                Pull = task.Pull,
+                RequiredVolumes = task.RequiredVolumes,
+            };
+        }
+        catch (TemplateException e)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected, $"template: {e.Message}", e);
+        }
+    }
+
+    public static ImmutableArray<SharedSource> SourcesOf(Assignment task)
+    {
+        if (task.Shared.IsEmpty)
+            return [];
+        var named = Dependencies.Of(task.ServiceLabels, task.Template.Container.Labels)
+            .ToDictionary(dependency => dependency.Service, StringComparer.Ordinal);
+        return [.. task.Shared.Select(shared => new SharedSource(shared.TaskId, named[shared.Service]))];
+    }
+
+    [LoggerMessage(LogLevel.Debug, "{Task}: {Call} took {Time}")]
+    private static partial void LogDone(ILogger logger, string task, string call, TimeSpan time);
+}

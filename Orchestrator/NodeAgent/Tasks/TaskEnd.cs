@@ -1,0 +1,96 @@
+using System.Globalization;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>The last status of a task, in all the ways it can end.</summary>
+internal static class TaskEnd
+{
+    private const string UnhealthyContainer = "unhealthy container";
+
+    /// <summary>What a process leaves that got SIGKILL.</summary>
+    private const int Killed = 128 + 9;
+
+    /// <summary>Why a running task is to be replaced.</summary>
+    public static string IllnessOf(TaskRecord task) =>
+        task.Lifeless.Length > 0 ? $"liveness probe failed: {task.Lifeless}" : UnhealthyContainer;
+
+    /// <param name="container">null when there never was one</param>
+    public static TaskStatus OnRequest(ContainerObservation? container, DateTimeOffset now) =>
+        Status(TaskState.Shutdown, "shutdown", container, now);
+
+    /// <summary>Nothing was wrong with it: the managers replace it as one whose node is lost.</summary>
+    /// <param name="container">null when there never was one</param>
+    public static TaskStatus OfFenced(TaskRecord task, ContainerObservation? container, DateTimeOffset now) =>
+        Status(TaskState.Orphaned, "stopped", container, now) with { Error = task.Fenced };
+
+    /// <summary>Its process ended although nobody asked it to, or because its health check failed.</summary>
+    public static TaskStatus ByItself(TaskRecord task, ContainerObservation ended, DateTimeOffset now)
+    {
+        if (task.Unhealthy)
+            return Status(TaskState.Failed, "failed", ended, now) with { Error = IllnessOf(task) };
+        if (ended.Interruption.Length > 0)
+            return Status(TaskState.Failed, "failed", ended, now) with { Error = ended.Interruption };
+        return ended.ExitCode == 0
+            ? Status(TaskState.Complete, "finished", ended, now)
+            : Status(TaskState.Failed, "failed", ended, now) with { Error = Reason(ended) };
+    }
+
+    public static TaskStatus NotStarted(ContainerObservation created, DateTimeOffset now) =>
+        Status(TaskState.Failed, "failed", created, now) with
+        {
+            Error = "the runtime did not start the container" + Suffix(created.Error),
+        };
+
+    public static TaskStatus Vanished(TaskRecord task, DateTimeOffset now) => new()
+    {
+        State = TaskState.Failed,
+        Timestamp = now,
+        Message = "failed",
+        Error = "container was removed outside of swarmnet",
+        Container = new ContainerStatus { ContainerId = task.ContainerId },
+    };
+
+    /// <summary>
+    /// The runtime says that it can never work: before the start the task is refused, later it has failed.
+    /// </summary>
+    public static TaskStatus Refused(TaskRecord task, string error, DateTimeOffset now) => new()
+    {
+        State = task.Status.State < TaskState.Starting ? TaskState.Rejected : TaskState.Failed,
+        Timestamp = now,
+        Message = task.Status.State < TaskState.Starting ? "preparing failed" : "starting failed",
+        Error = error,
+        Container = task.Status.Container,
+    };
+
+    /// <summary>For an init container or sidecar.</summary>
+    public static string ExitOf(ContainerObservation ended) => $"exit code {CodeOf(ended)}{Details(ended)}";
+
+    private static string Reason(ContainerObservation ended) =>
+        $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
+
+    private static string CodeOf(ContainerObservation ended) =>
+        ended.ExitCode?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
+
+    private static string Details(ContainerObservation ended)
+    {
+        var memory = !ended.OutOfMemory ? ""
+            : ended.ExitCode == Killed ? ": out of memory"
+            : ": one of its processes was killed for lack of memory";
+        return memory + Suffix(ended.Error);
+    }
+
+    private static string Suffix(string error) => error.Length > 0 ? $": {error}" : "";
+
+    private static TaskStatus Status(
+        TaskState state, string message, ContainerObservation? container, DateTimeOffset now) => new()
+        {
+            State = state,
+            Timestamp = now,
+            Message = message,
+            Container = container is null
+                ? null
+                : new ContainerStatus { ContainerId = container.ContainerId, ExitCode = container.ExitCode },
+            Ports = [],
+        };
+}

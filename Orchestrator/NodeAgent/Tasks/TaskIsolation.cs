@@ -1,0 +1,28 @@
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Keeps a task within its namespace. Only the agent knows the expanded names of all volumes. Pure.</summary>
+internal static class TaskIsolation
+{
+    /// <param name="container">with templates expanded</param>
+    /// <returns>the container with the engine's names for its volumes</returns>
+    /// <exception cref="RuntimeException">Rejected: the task would reach another namespace</exception>
+    public static ContainerSpec Apply(Assignment task, ContainerSpec container)
+    {
+        if (task is { Namespace.Length: > 0, Networks.IsEmpty: true, NodeNetwork: "" }
+            && !Dependencies.Of(task.ServiceLabels, container.Labels).Any(dependency => dependency.Network))
+            throw new RuntimeException(
+                RuntimeFailure.Rejected,
+                "the task has no network, and the cluster has no ingress network: attach the service to a network");
+        return container.Mounts.IsEmpty
+            ? container
+            : container with { Mounts = [.. container.Mounts.Select(mount => InNamespace(task.Namespace, mount))] };
+    }
+
+    private static Mount InNamespace(string space, Mount mount) =>
+        mount is not { Type: MountType.Volume, Source.Length: > 0 } ? mount
+        : EngineNames.ProblemOf(space, mount.Source) is { } problem
+            ? throw new RuntimeException(RuntimeFailure.Rejected, $"volume at {mount.Target}: {problem}")
+        : mount with { Source = EngineNames.Of(space, mount.Source) };
+}

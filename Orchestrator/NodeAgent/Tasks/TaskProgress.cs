@@ -1,0 +1,145 @@
+using System.Diagnostics;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Probes;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>A task and what is known of its container.</summary>
+public sealed record TaskAndContainer(TaskRecord Task, ContainerFinding Seen);
+
+/// <summary>How a step, once taken, changes what is known. Pure.</summary>
+public static class TaskProgress
+{
+    /// <summary>Delays between tries while the runtime does not answer.</summary>
+    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
+
+    /// <summary>No retry is further away, unless the host's clock was set back.</summary>
+    public static TimeSpan LongestPause => Retry.Cap;
+
+    /// <summary>An agent hears of the task for the first time, or again after its own start.</summary>
+    /// <param name="listed">containers with the task's labels; null: the runtime has not told them</param>
+    /// <param name="isFresh">the listing is of this moment; an older one tells which container, not how it is</param>
+    public static TaskAndContainer TakeUp(TaskRecord task, ImmutableArray<ContainerObservation>? listed, bool isFresh)
+    {
+        if (listed is not { } containers)
+            return new TaskAndContainer(task, ContainerFinding.Unknown);
+        return containers.FirstOrDefault(task.IsOwn) is { } own
+            ? new TaskAndContainer(
+                task with { ContainerId = own.ContainerId },
+                isFresh ? ContainerFinding.Of(own) : ContainerFinding.Unknown)
+            : new TaskAndContainer(task, ContainerFinding.Absent);
+    }
+
+    public static TaskAndContainer Took(TaskAndContainer view, Step.Report report)
+    {
+        Invariant.Require(report.Status.State >= view.Task.Status.State, "an observed state never goes back");
+        var task = view.Task.WithStatus(report.Status);
+        if (report.RestartAt is not null)
+            task = task with { RestartAt = report.RestartAt, ShortRuns = report.ShortRuns ?? task.ShortRuns };
+        return view with { Task = task };
+    }
+
+    /// <summary>While it is stopped for an answer, later ones do not count.</summary>
+    internal static TaskAndContainer Heard(TaskAndContainer view, ProbeFinding finding) =>
+        view.Task.Unhealthy ? view : view with
+        {
+            Task = finding.Kind == ServiceOptions.Readiness
+                ? view.Task with { IsReady = finding.Why.Length == 0, Unready = finding.Why }
+                : view.Task with { Lifeless = finding.Why },
+        };
+
+    /// <summary>Before a call is made: what must be known even when the daemon dies during it.</summary>
+    public static TaskAndContainer Begin(TaskAndContainer view, Step.Call call) => call switch
+    {
+        Step.Stop { Unhealthy: true } or SuspendTask { Unhealthy: true } =>
+            view with { Task = view.Task with { Unhealthy = true } },
+        Step.Stop { Ending: { } ending } => view with { Task = PodProgress.End(view.Task, ending) },
+        _ => view,
+    };
+
+    /// <param name="found">
+    /// the answer of a look, and of <see cref="Step.Prepare"/>; null after <see cref="Step.Probe"/>: it does not
+    /// answer; null after <see cref="Step.Drain"/>: nobody has a connection to it
+    /// </param>
+    public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found)
+    {
+        if (call is ScanPorts scan)
+            return PortDetector.After(view, scan, found?.Listening ?? []);
+        if (call is Step.Probe probe)
+            return view.Seen is ContainerFinding.Seen seen
+                ? view with { Seen = seen with { ProbedAt = probe.At, Answers = found is not null } }
+                : view;
+        if (call is Step.Drain drain)
+            return view with
+            {
+                Task = view.Task with { DrainingSince = view.Task.DrainingSince ?? drain.At },
+                Seen = view.Seen is ContainerFinding.Seen running
+                    ? running with { ProbedAt = drain.At, Answers = found is not null }
+                    : view.Seen,
+            };
+        // A look between two tries of something else does not make the next pause shorter.
+        var isBetween = call is Step.Inspect or Step.Locate
+            && (view.Task.Status.State < TaskState.Running || view.Task.Unhealthy || InPlaceStepper.IsDown(view.Task));
+        var task = view.Task with { Failures = isBetween ? view.Task.Failures : 0, RetryAt = null };
+        if (call is Step.Prepare)
+            task = task.Prepared(found?.Notice ?? "");
+        return call switch
+        {
+            Step.Prepare or Step.Inspect or Step.Locate => new TaskAndContainer(
+                task with { ContainerId = found?.ContainerId ?? task.ContainerId }, ContainerFinding.Of(found)),
+            Step.Start => new TaskAndContainer(task with { Started = true }, ContainerFinding.Unknown),
+            Step.Stop => new TaskAndContainer(task with { Stopped = true }, ContainerFinding.Unknown),
+            StartMember start => new TaskAndContainer(PodProgress.Started(task, start.Name), ContainerFinding.Unknown),
+            RestartTask => new TaskAndContainer(InPlaceStepper.Restarted(task), ContainerFinding.Unknown),
+            StopSidecar or SuspendTask => new TaskAndContainer(task, ContainerFinding.Unknown),
+            Step.Remove => new TaskAndContainer(task, ContainerFinding.Absent),
+            _ => throw new UnreachableException($"unknown call: {call}"),
+        };
+    }
+
+    /// <summary>
+    /// The call was given up because what is wanted has changed: it may or may not have had its effect.
+    /// </summary>
+    public static TaskAndContainer GiveUp(TaskAndContainer view) => view with { Seen = ContainerFinding.Unknown };
+
+    /// <summary>The call failed. Only the runtime's refusal is the task's fault.</summary>
+    public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
+        error.Failure switch
+        {
+            // The pod's other containers have to stop first. NotFound is final, although a dead one is still listed.
+            RuntimeFailure.Rejected or RuntimeFailure.NotFound
+                when call is Step.Start or StartMember or RestartTask && view.Task.IsPod => new TaskAndContainer(
+                    PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error.Message, moment.Now)),
+                    ContainerFinding.Unknown),
+            RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod =>
+                view with { Seen = ContainerFinding.Absent },
+            RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
+                view with { Task = view.Task.WithStatus(TaskEnd.Refused(view.Task, error.Message, moment.Now)) },
+            _ => Again(view, call, error, moment),
+        };
+
+    private static TaskAndContainer Again(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
+    {
+        var failures = view.Task.Failures + 1;
+        var task = view.Task with
+        {
+            Failures = failures,
+            RetryAt = moment.Now + Retry.Delay(failures, moment.Chance),
+        };
+        var blocks = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask
+            && !task.Dropped;
+        return new TaskAndContainer(
+            blocks && task.Status.Error != error.Message
+                ? task with { Status = task.Status with { Error = error.Message } }
+                : task,
+            call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask
+                ? ContainerFinding.Unknown
+                : view.Seen);
+    }
+}
+
+/// <summary>The time and a random number in [0, 1).</summary>
+public readonly record struct Moment(DateTimeOffset Now, double Chance);

@@ -1,0 +1,186 @@
+using MessagePack;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>What the agent knows of one task, and keeps on disk.</summary>
+[MessagePackObject]
+public sealed record TaskRecord
+{
+    [Key(0)] public required Assignment Assignment { get; init; }
+
+    /// <summary>The newest observed state; it only grows.</summary>
+    [Key(1)] public TaskStatus Status { get; init; } = new();
+
+    /// <summary>Empty until there is a container.</summary>
+    [Key(2)] public string ContainerId { get; init; } = "";
+
+    /// <summary>The runtime has accepted a start: it must not be started again.</summary>
+    [Key(3)] public bool Started { get; init; }
+
+    /// <summary>The runtime has completed a stop.</summary>
+    [Key(4)] public bool Stopped { get; init; }
+
+    /// <summary>It is being stopped because its health check failed.</summary>
+    [Key(5)] public bool Unhealthy { get; init; }
+
+    /// <summary>The managers have forgotten the task: what is left of it goes.</summary>
+    [Key(6)] public bool Dropped { get; init; }
+
+    /// <summary>Runtime calls in a row that the runtime did not answer.</summary>
+    [Key(7)] public int Failures { get; init; }
+
+    /// <summary>No runtime call before this moment.</summary>
+    [Key(8)] public DateTimeOffset? RetryAt { get; init; }
+
+    /// <summary>Since then it is to stop, and was left running for the connections that it had.</summary>
+    [Key(9)] public DateTimeOffset? DrainingSince { get; init; }
+
+    /// <summary>Goes with every status from the preparation on.</summary>
+    [Key(10)] public string Notice { get; init; } = "";
+
+    /// <summary>So said its ready probe, when it has one.</summary>
+    [Key(11)] public bool IsReady { get; init; }
+
+    /// <summary>Why its ready probe says no, once that is worth a word; else empty.</summary>
+    [Key(12)] public string Unready { get; init; } = "";
+
+    /// <summary>Why its live probe says that it is not worth keeping; else empty.</summary>
+    [Key(13)] public string Lifeless { get; init; } = "";
+
+    /// <summary>Why it has to end though the managers want it; empty when it has not.</summary>
+    [Key(14)] public string Fenced { get; init; } = "";
+
+    /// <summary>Boot id of the host when the task was started or, before that, assigned.</summary>
+    [Key(15)] public string Boot { get; init; } = "";
+
+    /// <summary>Null unless the task's port is detected and it has listened on one.</summary>
+    [Key(16)] public PortScan? Scan { get; init; }
+
+    /// <summary>Null for a task with one container, and until a pod's first inspection.</summary>
+    [Key(17)] public PodRecord? Pod { get; init; }
+
+    /// <summary>When the stopped containers start again; null unless a restart is pending.</summary>
+    [Key(18)] public DateTimeOffset? RestartAt { get; init; }
+
+    /// <summary>Consecutive short runs of the main container, which lengthen the delay of its restart.</summary>
+    [Key(19)] public int ShortRuns { get; init; }
+
+    public bool IsStarting => Status.CurrentState < TaskState.Running;
+
+    public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;
+
+    public TaskId TaskId => Assignment.TaskId;
+
+    public TimeSpan Grace => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
+
+    public static TaskRecord New(Assignment wanted) => new()
+    {
+        Assignment = wanted,
+        Status = wanted.Known.State > TaskState.Assigned
+            ? wanted.Known
+            : wanted.Known with { State = TaskState.Assigned },
+        ContainerId = wanted.Known.Container?.ContainerId ?? "",
+    };
+
+    /// <summary>For a container that is ours but of no known task.</summary>
+    public static TaskRecord Leftover(TaskId task, string containerId) => new()
+    {
+        Assignment = new Assignment
+        {
+            TaskId = task,
+            ServiceId = new ServiceId(""),
+            NodeId = new NodeId(""),
+            Desired = TaskState.Remove,
+            Template = new TaskTemplate { Container = new ContainerSpec { Image = "" } },
+        },
+        ContainerId = containerId,
+        Dropped = true,
+    };
+
+    /// <summary>Its container is made, so credentials of a registry are not kept any longer.</summary>
+    public TaskRecord Prepared(string notice) => this with
+    {
+        Notice = notice, Assignment = Assignment with { RegistryAuth = "" },
+    };
+
+    /// <summary>
+    /// As an agent takes it up after its own start. What it has saved may be older than its end by a moment, in which
+    /// the task was told to stop, and replaced: so one that had not started waits for the managers, who tell all anew.
+    /// An exclusive task also waits for them before a restart in place.
+    /// </summary>
+    public TaskRecord AfterRestart() =>
+        Assignment.Desired is TaskState.Running or TaskState.Complete && (Status.State <= TaskState.Starting
+            || ((Status.Suspension is not null || Assignment.InPlaceRestart is not null)
+                && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels)))
+            ? this with { Assignment = Assignment with { Desired = TaskState.Ready } }
+            : this;
+
+    /// <summary>Within a state, the managers ignore a status that is older than the previous one.</summary>
+    public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
+        Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
+
+    /// <summary>Carries over the fields that every later status has.</summary>
+    public TaskRecord WithStatus(TaskStatus next) => this with
+    {
+        Status = next with
+        {
+            Notice = Notice,
+            Suspension = next.Suspension ?? Status.Suspension,
+            Restarts = Math.Max(next.Restarts, Status.Restarts),
+            IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.Serves,
+        },
+    };
+
+    /// <summary>The managers' newest word. What they want and what they know only grows.</summary>
+    public TaskRecord Merge(Assignment wanted) => this with
+    {
+        Assignment = wanted.Desired >= Assignment.Desired ? wanted : wanted with { Desired = Assignment.Desired },
+        Status = wanted.Known.State > Status.State ? wanted.Known : Status,
+        Dropped = false,
+    };
+
+    /// <summary>It is the main container. Others with its labels are somebody's copies.</summary>
+    public bool IsOwn(ContainerObservation container) =>
+        container.Member.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
+
+    /// <summary>It is one of the pod's other containers, and not a copy.</summary>
+    public bool HasMember(ContainerObservation container) => IsPod && container.Member.Length > 0
+        && (Pod?.Find(container.Member)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
+
+    /// <summary>Of the init containers and sidecars. Until the first inspection, only the status has them.</summary>
+    public IEnumerable<string> MemberIds() => (Pod?.Members ?? [])
+        .Where(member => member.Name != PodRole.Pause).Select(member => member.ContainerId)
+        .Union(Status.Containers.Select(member => member.ContainerId)).Where(id => id.Length > 0);
+
+    /// <summary>It is fenced, and is stopped before anything is inspected: an inspection can hang.</summary>
+    public bool MustStopAtOnce() =>
+        Fenced.Length > 0 && !Stopped && ContainerId.Length > 0 && !Status.State.IsTerminal();
+
+    public bool HasContainer(string id) =>
+        ContainerId == id || (Pod is { } pod && pod.Members.Any(member => member.ContainerId == id));
+
+    /// <summary>
+    /// Whether to send the status again after an assignment. Within a session that is needed in two cases: a restored
+    /// cluster assigns a task that has run here already, and older managers have dropped its image volumes.
+    /// </summary>
+    public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !IsKnownAs(known)
+        && (isCompleteSet || !Status.ImageVolumes.IsEmpty
+            || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned));
+
+    /// <summary>Whoever knows that status would learn nothing from this task's.</summary>
+    public bool IsKnownAs(TaskStatus known) =>
+        Status.State < known.State
+        || (Status.State == known.State
+            && Status.Error == known.Error
+            && Status.Message == known.Message
+            && Status.Suspension == known.Suspension
+            && Status.Restarts == known.Restarts
+            && Status.ImageVolumes.SequenceEqual(known.ImageVolumes)
+            && Status.Detected == known.Detected
+            && Status.Container == known.Container
+            && Status.Containers.SequenceEqual(known.Containers));
+}

@@ -1,0 +1,272 @@
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Probes;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Takes the steps of one task, one after the other.</summary>
+internal sealed class TaskRunner(
+    TaskAndContainer first, AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events)
+{
+    /// <summary>Hints that come this soon after a look are mostly echoes of what that look has seen.</summary>
+    private static readonly TimeSpan Settle = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _lock = new();
+    private readonly Signal _signal = new(agent.Clock);
+    private readonly TaskCompletionSource _contained = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskAndContainer _view = first;
+    private CancellationTokenSource? _preparing;
+    private CancellationTokenSource? _starting;
+    private CancellationTokenSource? _delayingFence;
+    private DateTimeOffset _lookedAt;
+    private bool _hinted;
+
+    /// <summary>What it may have waited for came during the call under way.</summary>
+    private bool _mayGoOn;
+
+    /// <summary>Completes when there is a container, or there will be none. In a pod, it must have started.</summary>
+    public Task Contained => _contained.Task;
+
+    public TaskId TaskId { get; } = first.Task.TaskId;
+
+    /// <summary>Checked before the container is started; null if nothing is in the way.</summary>
+    public required Func<Assignment, string?> ReasonToWait { get; init; }
+
+    public required Func<TaskRecord, CancellationToken, Task> BeforeRestart { get; init; }
+
+    public TaskAndContainer View
+    {
+        get
+        {
+            lock (_lock)
+                return _view;
+        }
+    }
+
+    /// <summary>The managers' newest word.</summary>
+    public void Assign(Assignment wanted) => Command(view => view with { Task = view.Task.Merge(wanted) });
+
+    /// <summary>The managers have forgotten the task.</summary>
+    public void Drop() => Command(view => view with { Task = view.Task with { Dropped = true } });
+
+    /// <summary>It has to end at once, whatever the managers want.</summary>
+    public void Fence(string reason) => Command(view =>
+        view with { Task = view.Task with { Fenced = reason, RetryAt = null } });
+
+    /// <summary>The runtime answers again, or what the task shares runs now.</summary>
+    public void Retry() => Command(view =>
+    {
+        _mayGoOn = true;
+        return view with { Task = view.Task with { RetryAt = null } };
+    });
+
+    /// <summary>Sets a status that was determined without the runtime, unless the task has changed since.</summary>
+    public void Report(TaskRecord basedOn, TaskStatus status)
+    {
+        Update(view => ReferenceEquals(view.Task, basedOn)
+            ? TaskProgress.GiveUp(TaskProgress.Took(view, new Step.Report(status)))
+            : view);
+        _signal.Set();
+    }
+
+    /// <summary>Something may have happened to the container.</summary>
+    public void Hint()
+    {
+        lock (_lock)
+            _hinted = true;
+        _signal.Set();
+    }
+
+    /// <summary>Until nothing is left of the task.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        await using var prober = new TaskProber(agent, Take);
+        await using var sidecars = new SidecarProbers(agent, Take);
+        var hasScratch = View.Task.Assignment.Template.AllMounts().Any(PodFeatures.IsScratch);
+        while (true)
+        {
+            var view = View;
+            await prober.FollowAsync(view);
+            await sidecars.FollowAsync(view);
+            switch (TaskStepper.Next(view.Task, view.Seen, agent.Now))
+            {
+                case Step.Forget:
+                    return;
+                case Step.Report report:
+                    Update(now => ReferenceEquals(now, view) ? TaskProgress.Took(now, report) : now);
+                    break;
+                case Step.Call call:
+                    await CallAsync(call, ct);
+                    break;
+                case Step.Wait { Until: null } when hasScratch && view.Task.Status.State.IsTerminal():
+                    await calls.Scratch.DeleteAsync(TaskId, ct);
+                    hasScratch = false;
+                    break;
+                case Step.Wait wait:
+                    await WaitAsync(wait, ct);
+                    break;
+            }
+        }
+    }
+
+    private void Take(ProbeFinding finding)
+    {
+        Update(view => TaskProgress.Heard(view, finding));
+        _signal.Set();
+    }
+
+    private void Take(string sidecar, ProbeFinding finding)
+    {
+        Update(view => PodProgress.Heard(view, sidecar, finding));
+        _signal.Set();
+    }
+
+    private async Task CallAsync(Step.Call call, CancellationToken ct)
+    {
+        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var task = Begin(call, giveUp);
+        try
+        {
+            if (call is InspectPod)
+            {
+                var containers = await calls.InspectPodAsync(task, giveUp.Token);
+                Update(view => PodProgress.Inspected(view, containers, agent.Moment));
+                return;
+            }
+            if (call is Step.Start or StartMember { IsRestart: false } or RestartTask
+                && ReasonToWait(task.Assignment) is { } reason)
+                throw new RuntimeException(RuntimeFailure.NotYet, reason);
+            // The next daemon must know why the container has stopped or started, and may have no manager to ask.
+            if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
+                events.SaveNow();
+            if (call is RestartTask)
+                await BeforeRestart(task, giveUp.Token);
+            var found = await calls.MakeAsync(task, call, giveUp.Token);
+            Update(view => TaskProgress.Succeed(view, call, found));
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            Update(TaskProgress.GiveUp);
+        }
+        catch (RuntimeException e)
+        {
+            Update(view =>
+            {
+                var failed = TaskProgress.Fail(view, call, e, agent.Moment);
+                return _mayGoOn && e.Failure == RuntimeFailure.NotYet
+                    ? failed with { Task = failed.Task with { RetryAt = null } }
+                    : failed;
+            });
+            events.CallFailed(TaskId, call, e);
+        }
+        finally
+        {
+            lock (_lock)
+                _preparing = _starting = _delayingFence = null;
+        }
+    }
+
+    private TaskRecord Begin(Step.Call call, CancellationTokenSource giveUp)
+    {
+        Update(view => TaskProgress.Begin(view, call));
+        if (call is Step.Start or StartMember && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
+            Update(view => view with { Task = view.Task with { Boot = boot } });
+        lock (_lock)
+        {
+            _mayGoOn = false;
+            if (call is Step.Inspect or InspectPod)
+                (_hinted, _lookedAt) = (false, agent.Now);
+            if (call is Step.Prepare or StopSidecar)
+                _preparing = giveUp;
+            if (call is Step.Start or StartMember or RestartTask)
+                _starting = giveUp;
+            if (call is Step.Inspect or InspectPod or SuspendTask
+                || (call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task)))
+                _delayingFence = giveUp;
+            EndWaits();
+            return _view.Task;
+        }
+    }
+
+    private async Task WaitAsync(Step.Wait wait, CancellationToken ct)
+    {
+        var now = agent.Now;
+        var until = wait.Until;
+        bool hinted;
+        lock (_lock)
+            hinted = _hinted && (until is null || wait.IsWatching);
+        if (hinted && (now < _lookedAt || now >= _lookedAt + Settle))
+        {
+            lock (_lock)
+                _hinted = false;
+            Update(TaskProgress.GiveUp);
+            return;
+        }
+        if (hinted && (until is null || until > _lookedAt + Settle))
+            until = _lookedAt + Settle;
+        if (until is null)
+            await _signal.WaitAsync(ct);
+        else
+            await _signal.WaitAsync(until.Value - now, ct);
+    }
+
+    private void Command(Func<TaskAndContainer, TaskAndContainer> change)
+    {
+        lock (_lock)
+        {
+            _view = change(_view);
+            EndWaits();
+        }
+        events.Changed();
+        _signal.Set();
+    }
+
+    /// <summary>Ends waits that have become pointless. Under the lock.</summary>
+    private void EndWaits()
+    {
+        var isThere = _view.Task.IsPod
+            ? _view.Seen is ContainerFinding.Seen { Container.State: not ContainerState.Created }
+            : _view.Task.ContainerId.Length > 0;
+        if (isThere || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
+            _contained.TrySetResult();
+        var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
+        if (_view.Task.Dropped || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
+            _preparing?.CancelSoon();
+        // It may wait for its turn, and come when another one runs elsewhere.
+        if (isOver)
+            _starting?.CancelSoon();
+        if (_view.Task.MustStopAtOnce())
+            _delayingFence?.CancelSoon();
+    }
+
+    /// <summary>Statuses that this node found out itself are told to the managers.</summary>
+    private void Update(Func<TaskAndContainer, TaskAndContainer> change)
+    {
+        TaskAndContainer before, after;
+        lock (_lock)
+        {
+            before = _view;
+            _view = after = change(before);
+            EndWaits();
+        }
+        if (ReferenceEquals(before.Task, after.Task))
+            return;
+        if (!ReferenceEquals(before.Task.Status, after.Task.Status) && !after.Task.Dropped)
+            events.StatusChanged(TaskId, after.Task.Status);
+        events.Changed();
+    }
+}
+
+/// <summary>Whom a runner tells.</summary>
+internal sealed record TaskRunnerEvents
+{
+    /// <summary>What is on disk is out of date.</summary>
+    public required Action Changed { get; init; }
+
+    /// <summary>Writes the tasks to disk before it returns.</summary>
+    public Action SaveNow { get; init; } = static () => { };
+
+    public required Action<TaskId, TaskStatus> StatusChanged { get; init; }
+
+    public required Action<TaskId, Step.Call, RuntimeException> CallFailed { get; init; }
+}

@@ -1,0 +1,424 @@
+using System.Diagnostics;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Volumes;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>The life cycle of a task on its node, as one pure function: what is the case → what to do next.</summary>
+public static class TaskStepper
+{
+    /// <summary>From the start of a container that has ports; then it counts as running, listening or not.</summary>
+    private static readonly TimeSpan ListenLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>The same for one that publishes nothing: it may be no server, though its image is one's.</summary>
+    private static readonly TimeSpan ServerLimit = TimeSpan.FromSeconds(3);
+
+    /// <summary>For the connections of a task that is to stop, which may be idle.</summary>
+    private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(2);
+
+    /// <summary>For those that the program has not even taken yet, or not read, since it has much to do.</summary>
+    private static readonly TimeSpan UnservedLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// For all nodes to hear that a task takes no new connections, when its own node says so; mostly it takes a tenth.
+    /// </summary>
+    public static TimeSpan RotationLimit { get; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>Between two looks whether it listens, or is in use.</summary>
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Between two checks for long requests through a proxy.</summary>
+    private static readonly TimeSpan RequestPause = TimeSpan.FromMilliseconds(250);
+
+    /// <param name="task">what is known and wanted</param>
+    /// <param name="seen">what is the case with its container</param>
+    public static Step Next(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
+    {
+        var step = Decide(task, seen, now);
+        if (InPlaceStepper.Decide(task, seen, step, now) is { } inPlace)
+            step = inPlace;
+        else if (task.IsPod)
+            step = PodStepper.Decide(task, seen, step, now);
+        return step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.LongestPause
+            ? new Step.Wait(retry)
+            : step;
+    }
+
+    private static Step Decide(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
+    {
+        if (task.Dropped)
+            return CleanUp(task, seen);
+        if (task.Status.State.IsTerminal())
+            return Rest(task, seen);
+        if (task.Fenced.Length > 0)
+            return Fence(task, seen, now);
+        return task.Assignment.Desired >= TaskState.Shutdown
+            ? ShutDown(task, seen, now)
+            : Advance(task, seen, now);
+    }
+
+    /// <summary>Nobody wants the task any more: stop it gracefully, then delete it.</summary>
+    private static Step CleanUp(TaskRecord task, ContainerFinding seen) => seen switch
+    {
+        ContainerFinding.None => new Step.Forget(),
+        ContainerFinding.NotLooked when task.ContainerId.Length == 0 => new Step.Locate(),
+        ContainerFinding.NotLooked when !task.Stopped && !task.Status.State.IsTerminal() => Stop(task),
+        ContainerFinding.Seen { Container.State: ContainerState.Running } when !task.Stopped => Stop(task),
+        _ => new Step.Remove(task.ContainerId),
+    };
+
+    /// <summary>An ended task keeps its container, for its logs; but it must not run.</summary>
+    private static Step Rest(TaskRecord task, ContainerFinding seen) => seen switch
+    {
+        ContainerFinding.Seen { Container.State: ContainerState.Running } => Stop(task),
+        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => Look(task), // somebody may have started it again
+        _ => new Step.Wait(null),
+    };
+
+    private static Step ShutDown(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    {
+        ContainerFinding.NotLooked when task.ContainerId.Length > 0 =>
+            task.Stopped || MayDrain(task, now) ? Look(task) : Stop(task),
+        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Look(task),
+        ContainerFinding.Seen { Container.State: ContainerState.Running } running =>
+            Drain(task, running, now) ?? Stop(task),
+        ContainerFinding.Seen { Container: var container } => new Step.Report(TaskEnd.OnRequest(container, now)),
+        _ => new Step.Report(TaskEnd.OnRequest(null, now)),
+    };
+
+    /// <summary>Nobody's connections are waited for: another task may soon be in its place.</summary>
+    private static Step Fence(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    {
+        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => task.Stopped ? Look(task) : Stop(task),
+        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Look(task),
+        ContainerFinding.Seen { Container.State: ContainerState.Running } => Stop(task),
+        ContainerFinding.Seen { Container: var container } => new Step.Report(TaskEnd.OfFenced(task, container, now)),
+        _ => new Step.Report(TaskEnd.OfFenced(task, null, now)),
+    };
+
+    /// <summary>
+    /// No new connections come, since the managers have seen to that first. Those that it has may end: many a program
+    /// drops them when it hears the stop signal. Requests through a proxy get the stop grace period.
+    /// </summary>
+    /// <returns>null when it may stop</returns>
+    internal static Step? Drain(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    {
+        if (seen.Container.Pid == 0 || !MayDrain(task, now))
+            return null;
+        var waited = now - (task.DrainingSince ?? now);
+        var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainLimit)
+        {
+            OnlyProxied = waited >= UnservedLimit,
+            WaitsForProxies = waited < task.Grace,
+        };
+        if (task.DrainingSince is null || seen.ProbedAt is not { } looked)
+            return drain;
+        if (!seen.Answers)
+            return null;
+        var next = looked + (drain.OnlyProxied ? RequestPause : FirstPause);
+        return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
+    }
+
+    private static bool MayDrain(TaskRecord task, DateTimeOffset now) =>
+        task is { Stopped: false, Unhealthy: false, Status.State: TaskState.Running }
+        && LocalPorts.IsForItself(task.Assignment)
+        && (task.DrainingSince is not { } since || (now >= since && now < since + LongestDrain(task)));
+
+    private static TimeSpan LongestDrain(TaskRecord task) => task.Grace > UnservedLimit ? task.Grace : UnservedLimit;
+
+    private static Step Advance(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => task.Status.State switch
+    {
+        < TaskState.Accepted => Report(task, TaskState.Accepted, "accepted", now),
+        TaskState.Accepted => Report(task, TaskState.Preparing, "preparing", now),
+        TaskState.Preparing => Prepare(task, seen, now),
+        TaskState.Ready => Hold(task, seen, now),
+        TaskState.Starting => Start(task, seen, now),
+        TaskState.Running => Run(task, seen, now),
+        _ => throw new UnreachableException($"a task in state {task.Status.State} does not advance"),
+    };
+
+    private static Step Prepare(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    {
+        ContainerFinding.None => new Step.Prepare(),
+        ContainerFinding.Seen => Report(task, TaskState.Ready, "prepared", now),
+        _ => Look(task),
+    };
+
+    /// <summary>Replacements are prepared before they may start.</summary>
+    private static Step Hold(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    {
+        ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
+        ContainerFinding.NotLooked => Look(task),
+        ContainerFinding.Seen { Container.State: ContainerState.Created }
+            when task.Assignment.Desired <= TaskState.Ready =>
+            new Step.Wait(null),
+        _ => Report(task, TaskState.Starting, "starting", now),
+    };
+
+    private static Step Start(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    {
+        ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
+        ContainerFinding.Seen { Container: { State: ContainerState.Created } created } => task.Started
+            ? new Step.Report(TaskEnd.NotStarted(created, now))
+            : task.Assignment.Desired > TaskState.Ready ? new Step.Start(task.ContainerId) : new Step.Wait(null),
+        ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
+        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.ByItself(task, ended, now)),
+        _ => Look(task),
+    };
+
+    private static Step Run(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    {
+        ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
+        ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
+        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.ByItself(task, ended, now)),
+        _ => Look(task),
+    };
+
+    private static Step Run(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    {
+        var running = seen.Container;
+        if (task.Unhealthy || task.Lifeless.Length > 0 || running.Health == ContainerHealth.Unhealthy)
+            return LeaveRotation(task, now) ?? Stop(task) with { Unhealthy = true };
+        if (running is { Pid: 0, StartedAt: null }
+            && (task.IsStarting || PortDetector.IsActive(task)
+                || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel)))
+            return Look(task); // known from a list, which does not tell whether it listens, or whom to ask
+        var question = QuestionTo(task, seen, now);
+        if (question is not null && seen.ProbedAt is null)
+            return question;
+        var isAwaited = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
+        var state = running.Health == ContainerHealth.Starting || question is not null || isAwaited
+            ? TaskState.Starting
+            : TaskState.Running;
+        if (state < task.Status.CurrentState)
+            return new Step.Wait(null);
+        var known = task.Status;
+        var status = new TaskStatus
+        {
+            State = state,
+            Timestamp = state == known.CurrentState ? known.Timestamp : task.NextTimestamp(now),
+            Message = state == TaskState.Running ? "started"
+                : isAwaited ? "waiting for the readiness probe"
+                : question is null ? "waiting for the health check"
+                : "waiting for the task to listen on port "
+                    + string.Join(question.OneIsEnough ? " or " : ", ", question.Ports),
+            Container = new ContainerStatus
+            {
+                // A list of containers tells less than a look at one: what it leaves out is still so.
+                ContainerId = running.ContainerId, Pid = running.Pid > 0 ? running.Pid : known.Container?.Pid ?? 0,
+            },
+            Suspension = known.Suspension,
+            Restarts = known.Restarts,
+            ImageVolumes = UncoveredVolumes.Of(task, seen),
+            Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
+            // Others send no new connections to one that runs with an error.
+            Error = task.Unready.Length > 0 ? $"not ready: {task.Unready}" : "",
+        };
+        // The state of a restarted task cannot go back, so an error keeps it out of the load balancer.
+        if (state < known.State)
+            status = status with
+            {
+                State = known.State,
+                Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
+            };
+        status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
+        if (status.State != known.State || !task.IsKnownAs(status))
+            return new Step.Report(status);
+        if (question is null)
+            return PortDetector.Next(task, seen, now) ?? new Step.Wait(null);
+        var next = seen.ProbedAt!.Value + PauseAfter(task, now - StartOf(task, running));
+        return next > now
+            ? new Step.Wait(next) { IsWatching = true }
+            : question;
+    }
+
+    /// <summary>Others send no new connections to a task that runs with an error, as soon as they have heard of it.
+    /// </summary>
+    /// <returns>null when it may stop</returns>
+    private static Step? LeaveRotation(TaskRecord task, DateTimeOffset now)
+    {
+        var (said, why) = (task.Status, TaskEnd.IllnessOf(task));
+        if (task.Unhealthy || !LocalPorts.MayServe(task))
+            return null;
+        if (said.Error != why)
+            return new Step.Report(said with { Error = why, Timestamp = now });
+        var end = said.Timestamp + RotationLimit;
+        return now >= said.Timestamp && now < end ? new Step.Wait(end) : null;
+    }
+
+    /// <summary>
+    /// Whether it listens, before it counts as running: whoever hears that it runs sends it connections. A health check
+    /// and a ready probe say it better, and one that never listens is not kept back for ever.
+    /// </summary>
+    /// <returns>null when there is nothing to wait for</returns>
+    private static Step.Probe? QuestionTo(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    {
+        var running = seen.Container;
+        var age = now - StartOf(task, running);
+        if (seen.Answers || running.Pid == 0 || running.Health != ContainerHealth.None
+            || !task.IsStarting || age < TimeSpan.Zero
+            || !LocalPorts.IsForItself(task.Assignment) || HasReadyProbe(task))
+            return null;
+        ImmutableArray<uint> published =
+        [
+            .. task.Assignment.HostPorts.Concat(task.Assignment.IngressPorts)
+                .Where(port => port.Protocol == PortProtocol.Tcp)
+                .Select(port => port.Target)
+                .Concat(PortDetector.ExpectedPorts(task, running))
+                .Distinct(),
+        ];
+        var ports = published.IsEmpty ? running.Exposed : published;
+        var isServer = !published.IsEmpty || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
+        return ports.IsEmpty || age >= (isServer ? ListenLimit : ServerLimit)
+            ? null
+            : new Step.Probe(running, ports, now) { OneIsEnough = published.IsEmpty };
+    }
+
+    private static bool HasReadyProbe(TaskRecord task) =>
+        ProbeOptions.DelaysReadiness(task.Assignment.ServiceLabels);
+
+    private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
+        running.StartedAt ?? task.Status.Timestamp;
+
+    /// <summary>Most programs listen soon. The pause grows for the others, unless requests may be held.</summary>
+    private static TimeSpan PauseAfter(TaskRecord task, TimeSpan age) =>
+        age / 10 > FirstPause && !ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels) ? age / 10 : FirstPause;
+
+    private static Step.Stop Stop(TaskRecord task) => new(task.ContainerId, task.Grace, Unhealthy: false);
+
+    private static Step Look(TaskRecord task) =>
+        task.ContainerId.Length > 0 ? new Step.Inspect(task.ContainerId) : new Step.Locate();
+
+    private static Step.Report Report(TaskRecord task, TaskState state, string message, DateTimeOffset now) =>
+        new(new TaskStatus
+        {
+            State = state,
+            Timestamp = now,
+            Message = message,
+            Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
+        });
+}
+
+/// <summary>The next thing to do for a task.</summary>
+public abstract record Step
+{
+    private Step()
+    {
+    }
+
+    /// <summary>A call to the runtime: limited in number, may fail, may have to wait.</summary>
+    public abstract record Call : Step;
+
+    /// <summary>Make everything ready short of starting.</summary>
+    public sealed record Prepare : Call;
+
+    public sealed record Start(string ContainerId) : Call;
+
+    /// <param name="Unhealthy">because of its health check, not because the managers want it</param>
+    /// <remarks>Stops all containers of a pod, as <see cref="Remove"/> deletes them all.</remarks>
+    public sealed record Stop(string ContainerId, TimeSpan Grace, bool Unhealthy) : Call
+    {
+        /// <inheritdoc cref="PodRecord.Ending"/>
+        public TaskStatus? Ending { get; init; }
+    }
+
+    /// <summary>Kill and delete the container.</summary>
+    public sealed record Remove(string ContainerId) : Call;
+
+    /// <summary>Look at the container.</summary>
+    public sealed record Inspect(string ContainerId) : Call;
+
+    /// <summary>Look whether a running container takes connections; costs next to nothing.</summary>
+    /// <param name="Ports">TCP ports in its own network</param>
+    public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
+    {
+        /// <summary>The program need not listen on all of the ports.</summary>
+        public bool OneIsEnough { get; init; }
+    }
+
+    /// <summary>Look whether others have connections to a running container; costs next to nothing.</summary>
+    /// <param name="OnlyUnserved">those that the program has dealt with may be idle for ever</param>
+    public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnserved) : Call
+    {
+        /// <summary>The time for all other connections is over.</summary>
+        public bool OnlyProxied { get; init; }
+
+        /// <summary>Requests through a proxy count, although their connections look idle.</summary>
+        public bool WaitsForProxies { get; init; }
+    }
+
+    /// <summary>Find the container whose id is not known, if there is one.</summary>
+    public sealed record Locate : Call;
+
+    /// <summary>Take over this status and tell the managers.</summary>
+    public sealed record Report(TaskStatus Status) : Step
+    {
+        /// <summary>If not null, the next <see cref="TaskRecord.RestartAt"/>.</summary>
+        public DateTimeOffset? RestartAt { get; init; }
+
+        /// <summary>If not null, the next <see cref="TaskRecord.ShortRuns"/>.</summary>
+        public int? ShortRuns { get; init; }
+    }
+
+    /// <summary>Nothing to do until something happens, or until that moment.</summary>
+    public sealed record Wait(DateTimeOffset? Until) : Step
+    {
+        /// <summary>The runtime answers: a hint that the container has changed is worth a look before that.</summary>
+        public bool IsWatching { get; init; }
+    }
+
+    /// <summary>Nothing is left of the task.</summary>
+    public sealed record Forget : Step;
+}
+
+/// <summary>What is known of a task's container at this moment.</summary>
+public abstract record ContainerFinding
+{
+    private ContainerFinding()
+    {
+    }
+
+    /// <summary>Nobody has looked since something may have changed.</summary>
+    public static ContainerFinding Unknown { get; } = new NotLooked();
+
+    /// <summary>There is no container.</summary>
+    public static ContainerFinding Absent { get; } = new None();
+
+    /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
+    public ImmutableArray<ContainerObservation>? Members { get; init; }
+
+    /// <summary>The main container or another one of the pod.</summary>
+    public bool AnyRuns => this is Seen { Container.State: ContainerState.Running }
+        || (Members is { } members && members.Any(member => member.State == ContainerState.Running));
+
+    public static ContainerFinding Of(ContainerObservation? container) =>
+        container is null ? Absent : new Seen(container);
+
+    /// <param name="listed">of the task, maybe older than this: where it differs, a look tells</param>
+    public bool DiffersFrom(ContainerObservation? listed) => this switch
+    {
+        Seen { Container: var known } => listed is null
+            || known.State != listed.State
+            || known.Health != listed.Health
+            || known.Pid != listed.Pid,
+        None => listed is not null,
+        _ => false, // the task looks by itself
+    };
+
+    public sealed record Seen(ContainerObservation Container) : ContainerFinding
+    {
+        /// <summary>When <see cref="Answers"/> was found out last; null: nobody has asked.</summary>
+        public DateTimeOffset? ProbedAt { get; init; }
+
+        /// <summary>It takes connections at its ports.</summary>
+        public bool Answers { get; init; }
+    }
+
+    public sealed record NotLooked : ContainerFinding;
+
+    public sealed record None : ContainerFinding;
+}

@@ -1,0 +1,31 @@
+using System.Globalization;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent;
+
+/// <summary>Runtime calls with a limit: one that hangs is a runtime that does not answer.</summary>
+internal static class Timed
+{
+    /// <exception cref="RuntimeException">the call failed, or took too long</exception>
+    /// <exception cref="OperationCanceledException">only when <paramref name="ct"/> was cancelled</exception>
+    public static async Task<T> RunAsync<T>(
+        Func<CancellationToken, Task<T>> call, TimeSpan limit, TimeProvider clock, CancellationToken ct)
+    {
+        using var timer = new CancellationTokenSource(LongWait.Capped(limit), clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        try
+        {
+            return await call(either.Token).WaitAsync(either.Token);
+        }
+        catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
+        {
+            var seconds = limit.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);
+            throw new RuntimeException(
+                RuntimeFailure.Unavailable, $"the runtime did not respond within {seconds} s", e);
+        }
+        catch (Exception e) when (e is IOException or HttpRequestException or TimeoutException)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"the runtime is not responding: {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,104 @@
+using System.Runtime.CompilerServices;
+
+namespace Orchestrator.NodeAgent.Traffic;
+
+/// <summary>Searches and follows this node's access log, with one batch in memory at a time.</summary>
+public sealed class AccessLogReader(string directory, TimeProvider time)
+{
+    private const int BatchSize = 32;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    public async IAsyncEnumerable<AccessLogBatch> ReadAsync(
+        AccessLogStreamRequest request, [EnumeratorCancellation] CancellationToken ct)
+    {
+        List<AccessLogFile> files = []; // newest first
+        try
+        {
+            for (var generation = 0; generation < AccessLogFiles.Names.Length; generation++)
+                Add(files, AccessLogFile.Open(directory, generation));
+            foreach (var entries in Past(files, request, ct).Chunk(BatchSize))
+                yield return new AccessLogBatch { Entries = [.. entries] };
+            yield return new AccessLogBatch { IsCaughtUp = true };
+            while (request.Follow)
+            {
+                while (files.Count > 1)
+                {
+                    files[^1].Dispose();
+                    files.RemoveAt(files.Count - 1);
+                }
+                // The successor is opened first, so that no line is added to the current file after its last read.
+                var current = files.FirstOrDefault();
+                var isDeleted = current?.Generation < 0;
+                if (OpenSuccessor(current) is { } successor)
+                    files.Insert(0, successor);
+                if (current is not null)
+                {
+                    current.Offset = current.Length < current.Offset ? 0 : current.Offset; // it was truncated
+                    foreach (var entries in current.Read(current.Length, ct).Where(request.Matches).Chunk(BatchSize))
+                        yield return new AccessLogBatch { Entries = [.. entries] };
+                }
+                if (files.FirstOrDefault() == current)
+                    await Task.Delay(PollInterval, time, ct);
+                else if (isDeleted)
+                    yield return new AccessLogBatch { Gap = "its log was rotated faster than it was read" };
+            }
+        }
+        finally
+        {
+            foreach (var file in files)
+                file.Dispose();
+        }
+    }
+
+    /// <summary>A rotation between two openings presents the same file under its next name.</summary>
+    private static void Add(List<AccessLogFile> files, AccessLogFile? file)
+    {
+        if (file is null || files.Exists(known => known.Generation == file.Generation))
+            file?.Dispose();
+        else
+            files.Add(file);
+    }
+
+    /// <summary>Leaves the newest file at the end of its last complete line.</summary>
+    private static IEnumerable<AccessLogEntry> Past(
+        List<AccessLogFile> files, AccessLogStreamRequest request, CancellationToken ct)
+    {
+        var (parts, found) = (new Stack<(AccessLogFile File, long End)>(), 0);
+        foreach (var file in files)
+        {
+            // File times are coarse, and may be slightly older than the last entry.
+            if (parts.Count > 0 && (found >= request.Tail || file.WrittenAt.AddMinutes(1) < request.Since))
+                break;
+            var end = file.Length;
+            parts.Push((file, end));
+            if (request.Tail is null)
+                continue;
+            found += file.Read(end, ct).Count(request.Matches);
+            file.Offset = 0;
+        }
+        return parts.SelectMany(part => part.File.Read(part.End, ct)).Where(request.Matches)
+            .Skip(found - (request.Tail ?? found));
+    }
+
+    /// <returns>null while the file is the newest one, or during a rotation</returns>
+    private AccessLogFile? OpenSuccessor(AccessLogFile? current)
+    {
+        var generation = current?.Generation ?? -1;
+        for (var next = (generation < 0 ? AccessLogFiles.Names.Length : generation) - 1; next >= 0; next--)
+        {
+            if (AccessLogFile.Open(directory, next) is not { } file)
+                continue;
+            // A missing name in between is either a rotation in progress or a file that was removed by hand.
+            if ((current?.Generation ?? -1) == generation && file.Generation == next
+                && (next == generation - 1 || generation < 0 || IsSettled(file)))
+                return file;
+            file.Dispose();
+            break;
+        }
+        return null;
+    }
+
+    /// <summary>A full file is about to be renamed.</summary>
+    private static bool IsSettled(AccessLogFile file) => file.Length < AccessLogFiles.MaxBytes / 2;
+}

@@ -1,0 +1,48 @@
+namespace Orchestrator.NodeAgent.Traffic;
+
+/// <summary>
+/// Derives request rates from successive readings of a node's proxies. A request counts when it arrives: the rate of
+/// completed requests would fall just when a service is overloaded.
+/// </summary>
+internal sealed class RequestArrivals
+{
+    private Dictionary<(string Proxy, ServiceId Service), long> _admitted = [];
+    private string[] _instances = [];
+    private string[] _serving = [];
+    private TimeSpan? _readAt;
+
+    /// <param name="now">monotonic</param>
+    /// <returns>null for the first reading of a running proxy, after a proxy's crash, and for an older proxy</returns>
+    public ImmutableArray<RequestSample>? Add(ImmutableArray<ProxyReport> reports, TimeSpan now)
+    {
+        var (before, seconds) = (_admitted, (now - _readAt)?.TotalSeconds ?? 0);
+        var rows = reports.SelectMany(report => report.Load?.Services ?? [], (proxy, load) => (proxy.Instance, load))
+            .ToArray();
+        // A proxy that the last reading lacks may be new, or may have counted for days and failed to respond once.
+        var isKnown = (reports.IsEmpty || seconds > 0) && rows.All(row => _instances.Contains(row.Instance))
+            && reports.All(report => report.Load is not null || report.IsDraining)
+            && _serving.All(instance => reports.Any(report => report.Instance == instance));
+        _admitted = rows.ToDictionary(row => (row.Instance, row.load.Service), row => row.load.Admitted);
+        _instances = [.. reports.Select(one => one.Instance)];
+        (_readAt, _serving) = (now, [.. reports.Where(one => !one.IsDraining).Select(one => one.Instance)]);
+        if (!isKnown)
+            return null;
+        ImmutableArray<RequestSample> samples =
+        [
+            .. rows.GroupBy(row => row.load.Service, (service, same) => new RequestSample
+                {
+                    ServiceId = service,
+                    PerSecond = same.Sum(row => Increase(row.Instance, row.load)) / seconds,
+                    InFlight = same.Sum(row => row.load.InFlight),
+                })
+                .Where(sample => sample.PerSecond > 0 || sample.InFlight > 0),
+        ];
+        return samples.Length <= UsageReport.MaxRows ? samples : null;
+
+        // A counter that has fallen has restarted at zero.
+        long Increase(string proxy, ServiceLoad load) =>
+            before.GetValueOrDefault((proxy, load.Service)) is var earlier && earlier <= load.Admitted
+                ? load.Admitted - earlier
+                : load.Admitted;
+    }
+}

@@ -1,0 +1,157 @@
+namespace Orchestrator.NodeAgent.Traffic;
+
+/// <summary>
+/// Adds up the increases of each proxy process, so that totals do not fall when a proxy is replaced. The requests that
+/// a proxy serves between the last reading and its exit are lost. Not thread-safe.
+/// </summary>
+/// <param name="skipsFirst">
+/// Proxies predate this ledger. Prometheus would read their old counts as an increase after the daemon's restart.
+/// </param>
+internal sealed class TrafficLedger(bool skipsFirst)
+{
+    public static readonly TimeSpan MaxWindow = TimeSpan.FromSeconds(30);
+
+    /// <summary>Readings within this time share an interval, which bounds the number of intervals.</summary>
+    private static readonly TimeSpan Resolution = TimeSpan.FromSeconds(5);
+
+    /// <summary>For exited proxies, which may only have missed a reading, and for idle rows.</summary>
+    private static readonly TimeSpan Retention = TimeSpan.FromMinutes(10);
+
+    private readonly Dictionary<string, Stamped<ProxyReport>> _proxies = new(StringComparer.Ordinal);
+    private readonly Dictionary<TrafficSeries, Stamped<RequestCounters>> _series = [];
+    private readonly Dictionary<(ServiceId, ulong), Stamped<AttemptCounters>> _attempts = [];
+    private readonly List<Stamped<Dictionary<(ServiceId, string), RequestCounters>>> _intervals = [];
+    private ImmutableArray<ProxyReport> _current = [];
+    private ImmutableArray<ProxyService> _services = [];
+    private TimeSpan? _readAt;
+    private long _unrouted;
+
+    /// <summary>The time that <see cref="Recent"/> covers; zero if no earlier reading is recent enough.</summary>
+    public TimeSpan Window => _intervals is [var oldest, ..] ? _readAt!.Value - oldest.At : TimeSpan.Zero;
+
+    public bool HasProxy => !_current.IsEmpty;
+
+    public ImmutableArray<TaskId> Ejected =>
+        [.. _current.Where(report => !report.IsDraining).SelectMany(report => report.Ejected).Distinct()];
+
+    public IEnumerable<AttemptCounters> Attempts => _attempts.Values.Select(row => row.Value);
+
+    /// <param name="config">supplies the names</param>
+    /// <param name="now">monotonic</param>
+    public void Add(ImmutableArray<ProxyReport> reports, ProxyConfig config, TimeSpan now)
+    {
+        var names = new SeriesNames(config);
+        if (_readAt is { } last && (_intervals.Count == 0 || last - _intervals[^1].At >= Resolution))
+            _intervals.Add(new([], last));
+        foreach (var report in reports)
+        {
+            var before = _proxies.GetValueOrDefault(report.Instance)?.Value
+                ?? (skipsFirst && _readAt is null ? report : new ProxyReport());
+            AddRequests(report, before, names, now);
+            AddAttempts(report, before, now);
+            _unrouted += Math.Max(0, report.Unrouted - before.Unrouted);
+            _proxies[report.Instance] = new(report, now);
+        }
+        (_current, _services, _readAt) = (reports, config.Services, now);
+        _intervals.RemoveAll(interval => now - interval.At > MaxWindow);
+        Expire(_proxies, now, _ => false);
+        Expire(_attempts, now, _ => false);
+        Expire(_series, now, names.Exists);
+    }
+
+    public ImmutableArray<RequestCounters> Recent() =>
+    [
+        .. _current.SelectMany(report => report.Requests)
+            .Select(row => new RequestCounters { Service = row.Service, Caller = row.Caller })
+            .Concat(_intervals.SelectMany(interval => interval.Value.Values))
+            .GroupBy(row => (row.Service, row.Caller), (_, rows) => rows.Aggregate(RequestSums.Plus)),
+    ];
+
+    /// <returns>null if the node has no proxy and no recent requests</returns>
+    public TrafficTotals? Totals()
+    {
+        if (!HasProxy && _series.Count == 0)
+            return null;
+        var ejected = Ejected.ToHashSet();
+        return new TrafficTotals(
+            [.. _series.Select(row => KeyValuePair.Create(row.Key, row.Value.Value))],
+            [
+                .. _services.DistinctBy(service => (service.Namespace, service.Name)).Select(service =>
+                    KeyValuePair.Create(service, service.Tasks.Count(task => ejected.Contains(task.Id)))),
+            ],
+            _current.Sum(report => report.Connections), _unrouted);
+    }
+
+    private void AddRequests(ProxyReport report, ProxyReport before, SeriesNames names, TimeSpan now)
+    {
+        var earlier = before.Requests.ToLookup(row => (row.Service, row.Caller));
+        foreach (var row in report.Requests)
+        {
+            var key = (row.Service, row.Caller);
+            var increase = row.Since(earlier[key].FirstOrDefault());
+            var isIdle = increase is { Retries: 0, Limited: 0, Seconds: 0 } && increase.Total() == 0
+                && increase.Buckets.Sum() == 0;
+            if (!isIdle && _intervals is [.., { Value: var interval }])
+                interval[key] = increase.Plus(interval.GetValueOrDefault(key));
+            if (names.Of(row) is { } series && (!isIdle || (!_series.ContainsKey(series) && names.Exists(series))))
+                _series[series] = new(increase.Plus(_series.GetValueOrDefault(series)?.Value), now);
+        }
+    }
+
+    private void AddAttempts(ProxyReport report, ProxyReport before, TimeSpan now)
+    {
+        var earlier = before.Attempts.ToLookup(row => (row.Service, row.Revision));
+        foreach (var row in report.Attempts)
+        {
+            var key = (row.Service, row.Revision);
+            var increase = AttemptTally.Of(row).Since(AttemptTally.Of(earlier[key].FirstOrDefault()));
+            if (increase == default)
+                continue;
+            var total = increase.Plus(AttemptTally.Of(_attempts.GetValueOrDefault(key)?.Value));
+            _attempts[key] = new(row with { Attempts = total.Attempts, Failures = total.Failures }, now);
+        }
+    }
+
+    private static void Expire<TKey, T>(Dictionary<TKey, Stamped<T>> rows, TimeSpan now, Func<TKey, bool> isKept)
+        where TKey : notnull
+    {
+        foreach (var (key, row) in rows)
+            if (now - row.At > Retention && !isKept(key))
+                rows.Remove(key);
+    }
+
+    private sealed record Stamped<T>(T Value, TimeSpan At);
+
+    private sealed class SeriesNames(ProxyConfig config)
+    {
+        private readonly ILookup<ServiceId, ProxyService> _byId = config.Services.ToLookup(service => service.Id);
+
+        private readonly ILookup<string, ProxyCaller> _callers =
+            config.Callers.ToLookup(caller => caller.Service.Value, StringComparer.Ordinal);
+
+        private readonly HashSet<string> _known =
+        [
+            .. config.Services.Select(service => FullName(service.Namespace, service.Name)),
+            .. config.Callers.Select(caller => FullName(caller.Namespace, caller.Name)),
+        ];
+
+        /// <returns>null for a removed service</returns>
+        public TrafficSeries? Of(RequestCounters row)
+        {
+            if (_byId[row.Service].FirstOrDefault() is not { } service)
+                return null;
+            var isGateway = row.Caller == RequestCounters.GatewayCaller;
+            var name = isGateway ? row.Caller
+                : _callers[row.Caller].FirstOrDefault() is not { } caller ? RequestCounters.UnknownCaller
+                : caller.Namespace == service.Namespace ? caller.Name
+                : FullName(caller.Namespace, caller.Name);
+            return new TrafficSeries(service.Namespace, service.Name, name, isGateway);
+        }
+
+        public bool Exists(TrafficSeries series) => _known.Contains(FullName(series.Namespace, series.Service))
+            && (series.IsGateway || _known.Contains(series.Caller)
+                || _known.Contains(FullName(series.Namespace, series.Caller)));
+
+        private static string FullName(string space, string name) => $"{Namespaces.FromStored(space)}/{name}";
+    }
+}

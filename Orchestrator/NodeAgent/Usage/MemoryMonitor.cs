@@ -1,0 +1,29 @@
+namespace Orchestrator.NodeAgent.Usage;
+
+/// <summary>Decides from the host's available memory whether the node is under memory pressure.</summary>
+internal sealed class MemoryMonitor(FreeSpaceThreshold threshold)
+{
+    /// <summary>The pressure ends after memory has stayed this far above the threshold for the recovery time.</summary>
+    private const double RecoveryFactor = 1.5;
+
+    private static readonly TimeSpan RecoveryTime = TimeSpan.FromSeconds(30);
+
+    private TimeSpan _lastShort;
+
+    /// <summary>Empty without pressure. It has no measurement, because each change goes into the Raft log.</summary>
+    public string Pressure { get; private set; } = "";
+
+    /// <param name="now">monotonic</param>
+    /// <returns>the bytes that are missing to the threshold</returns>
+    public long Observe(long totalBytes, long availableBytes, TimeSpan now)
+    {
+        var minimum = threshold.BytesOf(totalBytes);
+        if (availableBytes < minimum)
+            Pressure = $"available memory fell below {Amounts.OfBytes(minimum)}";
+        if (availableBytes < minimum * RecoveryFactor)
+            _lastShort = now;
+        else if (now - _lastShort >= RecoveryTime)
+            Pressure = "";
+        return Math.Max(0, minimum - availableBytes);
+    }
+}

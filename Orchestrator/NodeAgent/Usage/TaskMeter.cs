@@ -1,0 +1,56 @@
+using System.Collections.Concurrent;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Usage;
+
+/// <summary>Reads what the tasks here use, when somebody asks.</summary>
+internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
+{
+    /// <summary>Whoever asks does not wait longer, however the runtime is.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+
+    /// <returns>by name; tasks that could not be read in time are missing</returns>
+    public async Task<ImmutableArray<TaskUse>> ReadAsync(CancellationToken ct)
+    {
+        var found = new ConcurrentBag<TaskUse>();
+        using var timer = new CancellationTokenSource(Limit, agent.Clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        var running = runners.Records()
+            .Where(task => task is { Status.State: TaskState.Running, ContainerId.Length: > 0 });
+        var options = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = agent.Options.Parallelism, CancellationToken = either.Token,
+        };
+        try
+        {
+            await System.Threading.Tasks.Parallel.ForEachAsync(running, options, async (task, token) =>
+            {
+                if (await TryReadAsync(task, token) is { } stats)
+                    found.Add(new TaskUse(
+                        task.TaskId, task.Assignment.ServiceName, task.Assignment.TaskName, stats)
+                    {
+                        Namespace = task.Assignment.Namespace,
+                    });
+            });
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            // What was read in time is told.
+        }
+        return [.. found.OrderBy(use => use.TaskName, StringComparer.Ordinal)];
+    }
+
+    /// <returns>null when it has just ended, or the runtime does not tell</returns>
+    private async Task<ContainerStats?> TryReadAsync(TaskRecord task, CancellationToken ct)
+    {
+        try
+        {
+            return await PodUsage.ReadAsync(agent.Runtime, task, ct);
+        }
+        catch (RuntimeException)
+        {
+            return null;
+        }
+    }
+}

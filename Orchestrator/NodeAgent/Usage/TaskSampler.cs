@@ -1,0 +1,160 @@
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Usage;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Usage;
+
+/// <summary>
+/// Measures the running tasks. The runtime is called once for each container, to find it in the kernel's files. Only a
+/// container that cannot be found there is measured by the runtime, at a limited rate. One caller at a time.
+/// </summary>
+internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, TimeProvider time)
+{
+    internal const int RuntimeReadsPerSecond = 5;
+
+    /// <summary>For all runtime calls of a round: a hung engine must not delay the other samples.</summary>
+    internal static readonly TimeSpan RuntimeLimit = TimeSpan.FromSeconds(1);
+
+    private const int ConcurrentCalls = 4;
+
+    /// <summary>Rates that the runtime has not refreshed for so long are no longer reported.</summary>
+    private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<string, Tracked> _containers = new(StringComparer.Ordinal);
+    private readonly long _started = time.GetTimestamp();
+
+    private TimeSpan Now => time.GetElapsedTime(_started);
+
+    public async Task<ImmutableArray<TaskSample>> SampleAsync(
+        IEnumerable<TaskRecord> tasks, TimeSpan period, CancellationToken ct)
+    {
+        TaskRecord[] running =
+            [.. tasks.Where(task => task is { Status.State: TaskState.Running, ContainerId.Length: > 0 })];
+        Track(running);
+        await CallRuntimeAsync(period, ct);
+        foreach (var (id, container) in _containers)
+            ReadKernel(id, container);
+        return [.. running.Select(SampleOf).OfType<TaskSample>().Take(UsageReport.MaxRows)];
+    }
+
+    private void Track(TaskRecord[] running)
+    {
+        var wanted = running.SelectMany(task => SidecarsOf(task).Append(task.ContainerId).Append(NetworkOwnerOf(task)))
+            .ToHashSet(StringComparer.Ordinal);
+        foreach (var id in _containers.Keys)
+            if (!wanted.Contains(id))
+                _containers.Remove(id);
+        foreach (var id in wanted)
+            if (!_containers.ContainsKey(id))
+                _containers.Add(id, new Tracked());
+    }
+
+    private async Task CallRuntimeAsync(TimeSpan period, CancellationToken ct)
+    {
+        var waiting = _containers.Where(pair => pair.Value.Counters is null).OrderBy(pair => pair.Value.CalledAt)
+            .ToArray();
+        if (waiting.Length == 0)
+            return;
+        var reads = waiting.Where(pair => pair.Value.IsHidden)
+            .Take((int)Math.Ceiling(period.TotalSeconds * RuntimeReadsPerSecond));
+        using var timer = new CancellationTokenSource(RuntimeLimit, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        try
+        {
+            await Parallel.ForEachAsync(
+                waiting.Where(pair => !pair.Value.IsHidden).Concat(reads).OrderBy(pair => pair.Value.CalledAt),
+                new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = limit.Token },
+                (pair, token) => CallAsync(pair.Key, pair.Value, token));
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            // The containers that were not reached come first in the next round.
+        }
+    }
+
+    private async ValueTask CallAsync(string id, Tracked container, CancellationToken ct)
+    {
+        container.CalledAt = Now;
+        try
+        {
+            if (container.IsHidden)
+                container.Rates.Add(await runtime.StatsAsync(id, ct), Now);
+            else
+                container.Pid = (await runtime.InspectAsync(id, ct))?.Pid ?? 0;
+        }
+        catch (RuntimeException)
+        {
+            container.Rates.Reset();
+        }
+    }
+
+    private void ReadKernel(string id, Tracked container)
+    {
+        if (container.Pid > 0)
+        {
+            container.Counters =
+                ContainerCounters.Find(files, id, container.Pid, runtime.Kind == NodeDescription.ProcessRuntime);
+            (container.Pid, container.IsHidden) = (0, container.Counters is null);
+        }
+        if (container.Counters?.Read() is { } reading)
+            container.Rates.Add(reading, Now);
+        else if (!container.IsHidden)
+        {
+            container.Counters = null;
+            container.Rates.Reset();
+        }
+    }
+
+    private TaskSample? SampleOf(TaskRecord task)
+    {
+        var main = _containers[task.ContainerId].Rates;
+        if (main.Rates is not { } rates || Now - main.LastAt > MaxAge)
+            return null;
+        foreach (var sidecar in SidecarsOf(task).Select(id => _containers[id].Rates))
+            rates = rates with
+            {
+                Cpu = rates.Cpu + (sidecar.Rates?.Cpu ?? 0), Memory = rates.Memory + (sidecar.Last?.MemoryBytes ?? 0),
+            };
+        var network = HasOwnNetwork(task.Assignment)
+            ? _containers.GetValueOrDefault(NetworkOwnerOf(task))?.Rates.Rates
+            : null;
+        return new TaskSample
+        {
+            TaskId = task.TaskId,
+            ServiceId = task.Assignment.ServiceId,
+            Rates = rates with { NetworkIn = network?.NetworkIn ?? 0, NetworkOut = network?.NetworkOut ?? 0 },
+            Window = Now - main.WindowStart,
+        };
+    }
+
+    private static IEnumerable<string> SidecarsOf(TaskRecord task) => task.Status.Containers
+        .Where(member => member is { State: PodContainerState.Running, ContainerId.Length: > 0 })
+        .Select(member => member.ContainerId);
+
+    /// <summary>An engine reports a pod's traffic only for its pause container.</summary>
+    private string NetworkOwnerOf(TaskRecord task) =>
+        task.Pod?.Find(PodRole.Pause) is { ContainerId: [_, ..] pause }
+        && _containers.GetValueOrDefault(task.ContainerId) is { IsHidden: true }
+            ? pause
+            : task.ContainerId;
+
+    /// <summary>Otherwise the traffic is counted for the host, or for the task that owns the network.</summary>
+    private static bool HasOwnNetwork(Assignment task) => task.NodeNetwork != NodeNetworks.Host
+        && (task.Shared.IsEmpty
+            || !Dependencies.Of(task.ServiceLabels, task.Template.Container.Labels).Any(shared => shared.Network));
+
+    private sealed class Tracked
+    {
+        public CounterRates Rates { get; } = new();
+
+        public ContainerCounters? Counters { get; set; }
+
+        /// <summary>From the runtime, until the container has been looked up in the kernel's files.</summary>
+        public int Pid { get; set; }
+
+        /// <summary>The kernel's files do not show the container.</summary>
+        public bool IsHidden { get; set; }
+
+        public TimeSpan CalledAt { get; set; } = TimeSpan.MinValue;
+    }
+}

@@ -1,0 +1,84 @@
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.NodeAgent.Volumes.TreeSync;
+
+namespace Orchestrator.NodeAgent.Volumes.Moves;
+
+/// <summary>The target's end of a transfer. Synchronous.</summary>
+internal sealed class VolumeReceiver(
+    TransferHost host, VolumeTransferStreamRequest request, TransferChannel channel, CancellationToken ct)
+{
+    private const int SpaceCheckBytes = 4 << 20;
+
+    /// <summary>What a file or directory takes beyond its data, on average.</summary>
+    private const int BytesPerFile = 2048;
+
+    private static readonly VolumeTransferFrame Done = new() { Kind = VolumeFrameKind.Done };
+
+    private string[] _directories = [];
+    private long _unchecked;
+
+    public void Run()
+    {
+        channel.Send(Done);
+        if (channel.Receive() is not { Kind: VolumeFrameKind.Start } start)
+            throw new InvalidDataException("the transfer did not begin with its start command");
+        _directories = channel.Wait(host.PrepareAsync(request, ct));
+        // Opened once: a later volume of the same name is out of this attempt's reach.
+        var (roots, readable) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
+        try
+        {
+            roots.AddRange(_directories.Select(TreeCalls.OpenRoot));
+            readable.AddRange(roots.Select(TreeCalls.OpenForReading));
+            Describe(roots, start);
+            for (var isFinal = false; !isFinal;)
+            {
+                foreach (var root in roots)
+                    isFinal = new TreeReceiver(root, channel.Reader, Report).Run();
+                channel.KeepAliveDuring(() => readable.ForEach(TreeCalls.FlushFileSystem));
+                foreach (var volume in isFinal ? request.Volumes : [])
+                    channel.Wait(host.LocateUnusedAsync(volume, ct));
+                channel.Send(Done);
+            }
+        }
+        finally
+        {
+            foreach (var handle in roots.Concat(readable))
+                handle.Dispose();
+        }
+    }
+
+    private void Describe(List<SafeFileHandle> roots, VolumeTransferFrame start)
+    {
+        using var present = new TreeSummary();
+        roots.ForEach(root => present.AddTree(root, _ => channel.ReportProgress(0)));
+        var files = start.Files - present.Files;
+        RequireSpace(start.Bytes - present.Bytes + (files * BytesPerFile), files);
+        foreach (var root in roots)
+            TreeSender.Describe(root, channel.Writer, host.Clock, _ => channel.ReportProgress(0));
+        channel.Flush();
+        channel.Send(Done);
+    }
+
+    private void Report(int bytes)
+    {
+        channel.ReportProgress(0);
+        if ((_unchecked += Math.Max(bytes, BytesPerFile)) < SpaceCheckBytes)
+            return;
+        _unchecked = 0;
+        RequireSpace(0, 0);
+    }
+
+    /// <summary>A move must not fill the disk under the node's other tasks.</summary>
+    private void RequireSpace(long bytes, long files)
+    {
+        if (DiskSpace.Of(_directories[0]) is not { } space)
+            return;
+        var reserve = host.Reserve(space.TotalBytes);
+        if (space.FreeBytes - reserve < bytes)
+            throw new IOException($"not enough disk space: {Amounts.OfBytes(space.FreeBytes)} is free, "
+                + (bytes > 0 ? $"the data needs {Amounts.OfBytes(bytes)}, " : "")
+                + $"and {Amounts.OfBytes(reserve)} must stay free");
+        if (space.TotalInodes > 0 && space.FreeInodes < files)
+            throw new IOException($"not enough inodes: {space.FreeInodes} are free, and the data needs {files}");
+    }
+}

@@ -1,0 +1,78 @@
+using System.Text;
+using Orchestrator.NodeAgent.Volumes.TreeSync;
+
+namespace Orchestrator.NodeAgent.Volumes.Moves;
+
+/// <summary>The source's end of a transfer. It never writes to the volumes. Synchronous.</summary>
+internal sealed class VolumeSender(
+    TransferHost host, ImmutableArray<VolumeReference> volumes, TransferChannel channel, CancellationToken ct)
+{
+    private const int BufferBytes = 64 * 1024;
+
+    /// <summary>Upper estimates for the two generations of the index.</summary>
+    private const int IndexBytesPerFile = 300;
+
+    private const int DataBytesPerIndexByte = 1000;
+
+    private long _bytesRead;
+
+    public void Run()
+    {
+        channel.Send(Measure());
+        using var first = new BufferedStream(ScratchFile.Create(host.ScratchDirectory), BufferBytes);
+        using var second = new BufferedStream(ScratchFile.Create(host.ScratchDirectory), BufferBytes);
+        using (var index = Rewrite(first))
+            foreach (var _ in volumes)
+                new TreeIndex(channel.Reader).CopyAll(index);
+        channel.Send(new() { Kind = VolumeFrameKind.Done });
+        for (var (old, next, isFinal) = (first, second, false); !isFinal; (old, next) = (next, old))
+        {
+            isFinal = channel.Receive().Kind == VolumeFrameKind.FinalPass;
+            SendPass(old, next, isFinal);
+            channel.Send(new() { Kind = VolumeFrameKind.Done, Bytes = _bytesRead });
+        }
+    }
+
+    private static BinaryWriter Rewrite(Stream file)
+    {
+        file.SetLength(0);
+        file.Position = 0;
+        return new(file, Encoding.UTF8, leaveOpen: true);
+    }
+
+    private VolumeTransferFrame Measure()
+    {
+        using var summary = new TreeSummary();
+        foreach (var volume in volumes)
+        {
+            using var root = TreeCalls.OpenRoot(channel.Wait(host.LocateAsync(volume, ct)));
+            summary.AddTree(root, Report);
+        }
+        // Filling this disk would stop the daemon.
+        var needed = (summary.Files * IndexBytesPerFile) + (summary.Bytes / DataBytesPerIndexByte);
+        return DiskSpace.Of(host.ScratchDirectory)?.FreeBytes < needed
+            ? throw new IOException($"{host.ScratchDirectory} needs {Amounts.OfBytes(needed)} of free space")
+            : new() { Kind = VolumeFrameKind.Done, Bytes = summary.Bytes, Files = summary.Files };
+    }
+
+    private void SendPass(Stream old, Stream next, bool isFinal)
+    {
+        (old.Position, _bytesRead) = (0, 0);
+        using var reader = new BinaryReader(old, Encoding.UTF8, leaveOpen: true);
+        using var index = Rewrite(next);
+        var pass = new TreePass(host.Clock, Report) { IsFinal = isFinal };
+        foreach (var volume in volumes)
+        {
+            using var root = TreeCalls.OpenRoot(
+                channel.Wait(isFinal ? host.LocateUnusedAsync(volume, ct) : host.LocateAsync(volume, ct)));
+            using var sender = new TreeSender(new TreeIndex(reader), index, channel.Writer, pass);
+            sender.Run(root);
+        }
+        channel.Flush();
+        // A volume that was deleted during the walk would look like one whose files were deleted.
+        foreach (var volume in isFinal ? volumes : [])
+            channel.Wait(host.LocateUnusedAsync(volume, ct));
+    }
+
+    private void Report(int bytes) => channel.ReportProgress(_bytesRead += bytes);
+}

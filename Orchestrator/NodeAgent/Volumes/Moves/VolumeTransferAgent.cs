@@ -1,0 +1,80 @@
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Streams;
+
+namespace Orchestrator.NodeAgent.Volumes.Moves;
+
+/// <summary>Runs each end of a volume transfer on a thread of its own, and one receiver per move at a time.</summary>
+/// <param name="host">null if the runtime has no volumes</param>
+internal sealed class VolumeTransferAgent(TransferHost? host)
+{
+    private const int MaxErrorLength = 600;
+
+    private readonly Dictionary<string, ReceiverTurn> _receivers = new(StringComparer.Ordinal);
+
+    public static VolumeTransferAgent Of(AgentContext agent) => new(agent.Runtime is IVolumeRuntime runtime
+        ? new(runtime, agent.Clock, agent.Options.DataDirectory) { Reserve = agent.Options.MinFreeDisk.BytesOf }
+        : null);
+
+    public StreamHandler? For(VolumeTransferStreamRequest request) => host is null || request.Volumes.IsEmpty ? null
+        : request.IsReceiver ? (stream, ct) => ReceiveAsync(request, stream, ct)
+        : (stream, ct) => RunAsync(stream, channel => new VolumeSender(host, request.Volumes, channel, ct).Run(), ct);
+
+    /// <summary>The previous receiver has ended before this one responds, so it cannot write later.</summary>
+    private async Task ReceiveAsync(VolumeTransferStreamRequest request, NodeStream stream, CancellationToken ct)
+    {
+        var turn = new ReceiverTurn();
+        ReceiverTurn? previous;
+        lock (_receivers)
+        {
+            _receivers.TryGetValue(request.Move, out previous);
+            _receivers[request.Move] = turn;
+        }
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        try
+        {
+            previous?.Superseded.TrySetResult();
+            await (previous?.Ended.Task ?? Task.CompletedTask);
+            var work = RunAsync(
+                stream, channel => new VolumeReceiver(host!, request, channel, life.Token).Run(), life.Token);
+            if (await Task.WhenAny(work, turn.Superseded.Task) != work)
+                await life.CancelAsync();
+            await work;
+        }
+        finally
+        {
+            lock (_receivers)
+                if (_receivers.GetValueOrDefault(request.Move) == turn)
+                    _receivers.Remove(request.Move);
+            turn.Ended.SetResult();
+        }
+    }
+
+    private async Task RunAsync(NodeStream stream, Action<TransferChannel> run, CancellationToken ct)
+    {
+        await using var channel = new TransferChannel(stream, host!.Clock, ct);
+        try
+        {
+            await Task.Factory.StartNew(() => run(channel), ct, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        catch (Exception e) when (
+            e is IOException or InvalidDataException or UnauthorizedAccessException or RuntimeException)
+        {
+            // After a reset this write fails too, or is never read.
+            await FrameStream.WriteFrameAsync(stream, new VolumeTransferFrame
+            {
+                Kind = e is RuntimeException { Failure: not RuntimeFailure.Rejected }
+                    ? VolumeFrameKind.Interrupted
+                    : VolumeFrameKind.Failed,
+                Error = e.Message[..Math.Min(e.Message.Length, MaxErrorLength)],
+            }, ct);
+        }
+    }
+
+    private sealed class ReceiverTurn
+    {
+        public TaskCompletionSource Superseded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

@@ -1,0 +1,163 @@
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.NodeAgent.Volumes.TreeSync;
+
+/// <summary>
+/// The system calls of a tree sync. Names are Latin-1 strings with one character per byte, so any name survives, and
+/// ordinal order is byte order. Files are reached through <c>O_PATH</c> handles, which follow no link and open no
+/// device; <c>/proc/self/fd</c> stands in where a call takes only a path.
+/// </summary>
+internal static class TreeCalls
+{
+    private const int SeekData = 3;
+    private const int SeekHole = 4;
+    private const int PunchAndKeepSize = 3;
+    private const uint WriteAndWait = 7;
+
+    public static SafeFileHandle OpenRoot(string path) =>
+        Handle(LibC.openat(LibC.AT_FDCWD, LibC.CString($"{path}/."), LibC.O_PATH | LibC.O_CLOEXEC), "open");
+
+    /// <returns>null if there is no such file</returns>
+    public static SafeFileHandle? Find(SafeFileHandle parent, string name) =>
+        LibC.openat(Number(parent), Bytes(name), LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC) is var found
+        && found < 0 && Errno.Last == Errno.ENOENT ? null : Handle(found, "open");
+
+    /// <summary>Only for regular files and directories.</summary>
+    public static SafeFileHandle OpenForReading(SafeFileHandle file)
+    {
+        var descriptor = Reopen(file, LibC.O_NOATIME); // only for the owner and root
+        return Handle(descriptor >= 0 ? descriptor : Reopen(file, LibC.O_RDONLY), "open");
+    }
+
+    public static SafeFileHandle OpenForWriting(SafeFileHandle file) => Handle(Reopen(file, LibC.O_WRONLY), "open");
+
+    public static TreeStatus StatusOf(SafeFileHandle file)
+    {
+        Check(LibC.statx(Number(file), "", LibC.AT_EMPTY_PATH, LibC.STATX_BASIC_STATS, out var status),
+            "read the status");
+        return TreeStatus.FromStatx(status);
+    }
+
+    /// <returns>sorted; empty if the directory was deleted</returns>
+    public static List<string> List(SafeFileHandle directory)
+    {
+        var names = new List<string>();
+        var stream = LibC.opendir(PathOf(directory));
+        if (stream == 0)
+            return Errno.Last == Errno.ENOENT ? names : throw Failure("list the directory");
+        try
+        {
+            while (LibC.readdir(stream) is var entry and not 0)
+                if (Encoding.Latin1.GetString(LibC.NameOf(entry)) is var name and not ("." or ".."))
+                    names.Add(name);
+            if (Errno.Last is not (0 or Errno.ENOENT))
+                throw Failure("list the directory");
+        }
+        finally
+        {
+            _ = LibC.closedir(stream);
+        }
+        names.Sort(StringComparer.Ordinal);
+        return names;
+    }
+
+    /// <summary>The next range with data at or after the offset; null if only a hole follows.</summary>
+    public static (long Start, long End)? NextExtent(SafeFileHandle file, long offset)
+    {
+        var start = LibC.lseek(Number(file), offset, SeekData);
+        var end = start < 0 ? -1 : LibC.lseek(Number(file), start, SeekHole);
+        return end >= 0 ? (start, end) : Errno.Last == Errno.ENXIO ? null : throw Failure("find the data");
+    }
+
+    /// <summary>
+    /// Whether the first write to a clean page through a memory mapping updates the ctime: on ext4, XFS, Btrfs and
+    /// F2FS. Others, such as tmpfs and ZFS, update it late or never.
+    /// </summary>
+    public static bool TracksMappedWrites(SafeFileHandle file)
+    {
+        Span<long> fields = stackalloc long[32];
+        Check(LibC.statfs(PathOf(file), fields), "identify the file system");
+        return (uint)fields[0] is 0xef53 or 0x58465342 or 0x9123683e or 0xf2f52010;
+    }
+
+    /// <summary>Makes all pages clean, which write-protects their mappings.</summary>
+    public static void WriteBack(SafeFileHandle file) =>
+        Check(LibC.sync_file_range(Number(file), 0, 0, WriteAndWait), "write back");
+
+    /// <param name="readable">opened before the first write, because only later write errors are reported</param>
+    public static void FlushFileSystem(SafeFileHandle readable) =>
+        Check(LibC.syncfs(readable), "flush the file system");
+
+    /// <returns>false if the file system has no holes</returns>
+    public static bool PunchHole(SafeFileHandle file, long offset, int length) =>
+        LibC.fallocate(Number(file), PunchAndKeepSize, offset, length) == 0
+        || (Errno.Last == Errno.EOPNOTSUPP ? false : throw Failure("punch a hole"));
+
+    public static void CreateDirectory(SafeFileHandle parent, string name) =>
+        Check(LibC.mkdirat(Number(parent), Bytes(name), TreeStatus.OwnerAccess), "create the directory");
+
+    /// <summary>Creates an empty regular file, a FIFO, a socket or a device.</summary>
+    public static void CreateNode(SafeFileHandle parent, string name, uint type, ulong device) =>
+        Check(LibC.mknodat(Number(parent), Bytes(name), type | TreeStatus.OwnerAccess, device), "create the file");
+
+    public static void CreateSymbolicLink(SafeFileHandle parent, string name, string target) =>
+        Check(LibC.symlinkat(Bytes(target), Number(parent), Bytes(name)), "create the symbolic link");
+
+    public static void CreateHardLink(SafeFileHandle parent, string name, SafeFileHandle source, string original) =>
+        Check(LibC.linkat(Number(source), Bytes(original), Number(parent), Bytes(name), 0), "create the hard link");
+
+    public static string ReadLink(SafeFileHandle link, Span<byte> buffer) =>
+        Encoding.Latin1.GetString(buffer[..Check(LibC.readlinkat(Number(link), "", buffer, buffer.Length), "read")]);
+
+    public static void Unlink(SafeFileHandle parent, string name, bool isDirectory) =>
+        Check(LibC.unlinkat(Number(parent), Bytes(name), isDirectory ? LibC.AT_REMOVEDIR : 0), "delete");
+
+    public static void SetOwner(SafeFileHandle file, uint user, uint group) =>
+        Check(LibC.fchownat(Number(file), "", user, group, LibC.AT_EMPTY_PATH), "set the owner");
+
+    public static void SetMode(SafeFileHandle file, uint mode) =>
+        Check(LibC.chmod(PathOf(file), mode & 0xfff), "set the mode");
+
+    public static void SetTimes(SafeFileHandle file, TreeTime accessed, TreeTime modified) => Check(
+        LibC.utimensat(
+            LibC.AT_FDCWD, PathOf(file), [accessed.Seconds, accessed.Nanos, modified.Seconds, modified.Nanos], 0),
+        "set the times");
+
+    public static string[] ListAttributes(SafeFileHandle file, Span<byte> buffer) =>
+        LibC.listxattr(PathOf(file), buffer, buffer.Length) is var length
+        && length < 0 && Errno.Last == Errno.EOPNOTSUPP
+            ? []
+            : Encoding.Latin1.GetString(buffer[..Check(length, "list the extended attributes")])
+                .Split('\0', StringSplitOptions.RemoveEmptyEntries);
+
+    /// <returns>null if the attribute was removed meanwhile</returns>
+    public static byte[]? GetAttribute(SafeFileHandle file, string name, Span<byte> buffer) =>
+        LibC.getxattr(PathOf(file), Bytes(name), buffer, buffer.Length) is var length
+        && length < 0 && Errno.Last == Errno.ENODATA
+            ? null
+            : buffer[..Check(length, "read an extended attribute")].ToArray();
+
+    public static void SetAttribute(SafeFileHandle file, string name, byte[] value) =>
+        Check(LibC.setxattr(PathOf(file), Bytes(name), value, value.Length, 0), "set an extended attribute");
+
+    public static void RemoveAttribute(SafeFileHandle file, string name) =>
+        Check(LibC.removexattr(PathOf(file), Bytes(name)), "remove an extended attribute");
+
+    private static IOException Failure(string action) => new($"cannot {action}: {Errno.Message}");
+
+    private static int Check(nint result, string action) => result >= 0 ? (int)result : throw Failure(action);
+
+    private static SafeFileHandle Handle(int descriptor, string action) =>
+        new(Check(descriptor, action), ownsHandle: true);
+
+    private static int Reopen(SafeFileHandle file, int flags) =>
+        LibC.openat(LibC.AT_FDCWD, Bytes(PathOf(file)), flags | LibC.O_CLOEXEC);
+
+    private static int Number(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
+
+    private static byte[] Bytes(string name) => Encoding.Latin1.GetBytes(name + '\0');
+
+    private static string PathOf(SafeFileHandle handle) => $"/proc/self/fd/{Number(handle)}";
+}

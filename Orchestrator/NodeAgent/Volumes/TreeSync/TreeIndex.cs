@@ -1,0 +1,112 @@
+namespace Orchestrator.NodeAgent.Volumes.TreeSync;
+
+internal enum TreeEntryKind : byte
+{
+    Directory = 0,
+
+    /// <summary>The first name of a regular file. No two such entries share an inode on the receiver.</summary>
+    File = 1,
+
+    Special = 2,
+
+    /// <summary>A further name of a file with hard links.</summary>
+    Link = 3,
+}
+
+/// <param name="Depth">1 for the root's children; 0 ends the index</param>
+/// <param name="Stamp">of the sender's file when it was sent; default if it could change without a new stamp</param>
+internal readonly record struct TreeEntry(int Depth, string Name, TreeEntryKind Kind, TreeStamp Stamp);
+
+internal readonly record struct TreeBlock(long Offset, int Length, UInt128 Hash);
+
+/// <summary>
+/// Reads an index: what the receiver has, in the order of a sorted depth-first walk. Each entry is followed by the
+/// hashes of its blocks; holes have none.
+/// </summary>
+internal sealed class TreeIndex
+{
+    private readonly BinaryReader? _reader;
+
+    /// <param name="reader">null for an empty tree</param>
+    public TreeIndex(BinaryReader? reader)
+    {
+        _reader = reader;
+        if (reader is not null)
+            ReadEntry();
+    }
+
+    public TreeEntry Entry { get; private set; }
+
+    /// <summary>The entry's next block; null after its last one.</summary>
+    public TreeBlock? Block { get; private set; }
+
+    public static void Write(BinaryWriter writer, TreeEntry entry)
+    {
+        writer.Write(entry.Depth);
+        writer.WriteText(entry.Name);
+        writer.Write((byte)entry.Kind);
+        writer.Write(entry.Stamp.Inode);
+        writer.Write(entry.Stamp.Size);
+        writer.WriteTime(entry.Stamp.Modified);
+        writer.WriteTime(entry.Stamp.Changed);
+    }
+
+    public static void Write(BinaryWriter writer, TreeBlock block)
+    {
+        writer.Write(block.Length);
+        writer.Write(block.Offset);
+        writer.WriteHash(block.Hash);
+    }
+
+    /// <summary>Ends the blocks of an entry, or the index.</summary>
+    public static void WriteEnd(BinaryWriter writer) => writer.Write(0);
+
+    public void NextBlock() => Block = _reader!.ReadCount(TreeWire.BlockBytes) is var length and > 0
+        ? new TreeBlock(_reader!.ReadInt64(), length, _reader.ReadHash())
+        : null;
+
+    /// <summary>Advances to the next entry, which is a directory's first child if it has one.</summary>
+    public void Next()
+    {
+        while (Block is not null)
+            NextBlock();
+        ReadEntry();
+    }
+
+    public void SkipSubtree()
+    {
+        var depth = Entry.Depth;
+        do
+            Next();
+        while (Entry.Depth > depth);
+    }
+
+    /// <summary>Writes the entry with its blocks, and advances.</summary>
+    public void CopyEntry(BinaryWriter writer)
+    {
+        Write(writer, Entry);
+        for (; Block is { } block; NextBlock())
+            Write(writer, block);
+        WriteEnd(writer);
+        Next();
+    }
+
+    public void CopyAll(BinaryWriter writer)
+    {
+        while (Entry.Depth > 0)
+            CopyEntry(writer);
+        WriteEnd(writer);
+    }
+
+    private void ReadEntry()
+    {
+        var reader = _reader!;
+        var depth = reader.ReadCount(Entry.Depth + 1);
+        Entry = depth > 0
+            ? new(depth, reader.ReadName(), (TreeEntryKind)reader.ReadByte(),
+                new(reader.ReadUInt64(), reader.ReadInt64(), reader.ReadTime(), reader.ReadTime()))
+            : default;
+        if (depth > 0)
+            NextBlock();
+    }
+}

@@ -1,0 +1,59 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Orchestrator.NodeAgent.Volumes.TreeSync;
+
+/// <summary>Transfers a file's owner, mode, times and extended attributes, which include its ACLs.</summary>
+internal static class TreeMetadata
+{
+    private const int MaxAttributes = 4096;
+    private const string AclPrefix = "system.posix_acl_";
+
+    /// <param name="buffer">of <see cref="TreeWire.BlockBytes"/>, the kernel's limit for attributes</param>
+    public static void Send(BinaryWriter writer, SafeFileHandle file, TreeStatus status, byte[] buffer)
+    {
+        writer.Write(status.Mode);
+        writer.Write(status.User);
+        writer.Write(status.Group);
+        writer.WriteTime(status.Accessed);
+        writer.WriteTime(status.Stamp.Modified);
+        // ACLs come last, because they may take away the write permission that the others need.
+        foreach (var name in NamesOf(file, buffer).OrderBy(IsAcl))
+            if (TreeCalls.GetAttribute(file, name, buffer) is { } value)
+            {
+                writer.WriteText(name);
+                writer.WriteBlob(value);
+            }
+        writer.WriteText("");
+    }
+
+    public static void Apply(BinaryReader reader, SafeFileHandle file, byte[] buffer)
+    {
+        var (mode, user, group) = (reader.ReadUInt32(), reader.ReadUInt32(), reader.ReadUInt32());
+        var (accessed, modified) = (reader.ReadTime(), reader.ReadTime());
+        var status = TreeCalls.StatusOf(file);
+        if (status.Type != (mode & TreeStatus.TypeMask))
+            throw TreeWire.Invalid("the metadata is for another type of file");
+        // First, because a change of owner clears the set-user-ID bit and file capabilities.
+        if ((status.User, status.Group) != (user, group))
+            TreeCalls.SetOwner(file, user, group);
+        // Also removes the ACL that a new file inherited from its directory.
+        foreach (var name in NamesOf(file, buffer))
+            TreeCalls.RemoveAttribute(file, name);
+        for (var count = 0; reader.ReadText() is { Length: > 0 } name; count++)
+            TreeCalls.SetAttribute(file, name, IsCopied(name) && count < MaxAttributes
+                ? reader.ReadBlob()
+                : throw TreeWire.Invalid("an extended attribute is not allowed"));
+        if (status.Type != TreeStatus.SymbolicLink)
+            TreeCalls.SetMode(file, mode);
+        TreeCalls.SetTimes(file, accessed, modified);
+    }
+
+    private static IEnumerable<string> NamesOf(SafeFileHandle file, byte[] buffer) =>
+        TreeCalls.ListAttributes(file, buffer).Where(IsCopied);
+
+    private static bool IsAcl(string name) => name.StartsWith(AclPrefix, StringComparison.Ordinal);
+
+    /// <summary>The others, such as SELinux labels, belong to the host or its file system.</summary>
+    private static bool IsCopied(string name) => IsAcl(name) || name is "security.capability" or "security.NTACL"
+        || name.StartsWith("user.", StringComparison.Ordinal) || name.StartsWith("trusted.", StringComparison.Ordinal);
+}

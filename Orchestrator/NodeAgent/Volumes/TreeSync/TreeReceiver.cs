@@ -1,0 +1,184 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Orchestrator.NodeAgent.Volumes.TreeSync;
+
+/// <summary>
+/// Applies the instructions of a <see cref="TreeSender"/> to a tree that nothing else writes to. Whatever the input,
+/// it changes nothing outside that tree: it resolves single names only, and follows no link. Synchronous.
+/// </summary>
+/// <param name="progress">called for each instruction and each verified file with the bytes to be written; throws to
+/// end the pass</param>
+internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Action<int> progress)
+{
+    private readonly byte[] _buffer = new byte[TreeWire.BlockBytes];
+    private readonly List<string> _path = [];
+
+    /// <summary>Applies one pass. The caller flushes the file system.</summary>
+    /// <returns>whether it was the final pass, after which the tree was verified</returns>
+    public bool Run()
+    {
+        try
+        {
+            ApplyDirectory(root);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)
+        {
+            throw TreeWire.At(_path, e); // .NET reports a file that is too large as an argument out of range
+        }
+        var (isFinal, digest) = (input.ReadBoolean(), input.ReadHash());
+        if (isFinal)
+        {
+            using var summary = new TreeSummary();
+            summary.AddTree(root, progress);
+            if (summary.Digest != digest)
+                throw new IOException("the names, sizes, owners or modes in the copy differ from the source");
+        }
+        return isFinal;
+    }
+
+    private void ApplyDirectory(SafeFileHandle directory)
+    {
+        GrantAccess(directory);
+        while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
+        {
+            var name = input.ReadName();
+            _path.Add(name);
+            TreeWire.RequireDepth(_path.Count);
+            progress(0);
+            Apply(operation, directory, name);
+            _path.RemoveAt(_path.Count - 1);
+        }
+        TreeMetadata.Apply(input, directory, _buffer);
+    }
+
+    private void Apply(TreeOperation operation, SafeFileHandle parent, string name)
+    {
+        switch (operation)
+        {
+            case TreeOperation.Enter:
+                if (StatusOf(parent, name)?.Type != TreeStatus.Directory)
+                {
+                    Delete(parent, name, _path.Count);
+                    TreeCalls.CreateDirectory(parent, name);
+                }
+                using (var directory = Open(parent, name, TreeStatus.Directory))
+                    ApplyDirectory(directory);
+                break;
+            case TreeOperation.Delete:
+                Delete(parent, name, _path.Count);
+                break;
+            case TreeOperation.Create:
+                Delete(parent, name, _path.Count);
+                TreeCalls.CreateNode(parent, name, TreeStatus.RegularFile, 0);
+                ApplyFile(parent, name);
+                break;
+            case TreeOperation.Patch:
+                ApplyFile(parent, name);
+                break;
+            case TreeOperation.Special:
+                ApplySpecial(parent, name);
+                break;
+            case TreeOperation.Link:
+                ApplyLink(parent, name, root, input.ReadCount(TreeWire.MaxDepth));
+                break;
+            default:
+                throw TreeWire.Invalid("an instruction is unknown");
+        }
+    }
+
+    private void ApplyFile(SafeFileHandle parent, string name)
+    {
+        using var file = Open(parent, name, TreeStatus.RegularFile);
+        GrantAccess(file);
+        using var content = TreeCalls.OpenForWriting(file);
+        while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
+        {
+            var block = _buffer.AsSpan(0, input.ReadCount(_buffer.Length));
+            var offset = input.ReadInt64();
+            if (operation == TreeOperation.Write)
+            {
+                var hash = input.ReadHash();
+                input.BaseStream.ReadExactly(block);
+                if (TreeWire.Hash(block) != hash)
+                    throw TreeWire.Invalid("a block does not match its hash");
+            }
+            else if (operation != TreeOperation.Punch)
+                throw TreeWire.Invalid("an instruction is unknown");
+            else if (TreeCalls.PunchHole(content, offset, block.Length))
+                continue;
+            else
+                block.Clear();
+            progress(block.Length);
+            RandomAccess.Write(content, block, offset);
+        }
+        RandomAccess.SetLength(content, input.ReadInt64());
+        TreeMetadata.Apply(input, file, _buffer);
+    }
+
+    private void ApplySpecial(SafeFileHandle parent, string name)
+    {
+        var (type, device, target) = (input.ReadUInt32() & TreeStatus.TypeMask, input.ReadUInt64(), input.ReadText());
+        Delete(parent, name, _path.Count);
+        if (type == TreeStatus.SymbolicLink)
+            TreeCalls.CreateSymbolicLink(parent, name, target);
+        else
+            TreeCalls.CreateNode(parent, name, type, device);
+        using var file = Open(parent, name, type);
+        TreeMetadata.Apply(input, file, _buffer);
+    }
+
+    /// <param name="remaining">names of the original's path below <paramref name="directory"/></param>
+    private void ApplyLink(SafeFileHandle parent, string name, SafeFileHandle directory, int remaining)
+    {
+        var next = input.ReadName();
+        if (remaining > 1)
+        {
+            using var child = Open(directory, next, TreeStatus.Directory);
+            ApplyLink(parent, name, child, remaining - 1);
+        }
+        else if (StatusOf(parent, name) is not { } link || link.Identity != StatusOf(directory, next)?.Identity)
+        {
+            Delete(parent, name, _path.Count);
+            TreeCalls.CreateHardLink(parent, name, directory, next);
+        }
+    }
+
+    private void Delete(SafeFileHandle parent, string name, int depth)
+    {
+        using var file = TreeCalls.Find(parent, name);
+        if (file is null)
+            return;
+        TreeWire.RequireDepth(depth);
+        progress(0);
+        var isDirectory = TreeCalls.StatusOf(file).Type == TreeStatus.Directory;
+        if (isDirectory)
+        {
+            GrantAccess(file);
+            foreach (var child in TreeCalls.List(file))
+                Delete(file, child, depth + 1);
+        }
+        TreeCalls.Unlink(parent, name, isDirectory);
+    }
+
+    /// <summary>A daemon that is not root cannot write to a read-only file. The metadata restores the mode.</summary>
+    private static void GrantAccess(SafeFileHandle file)
+    {
+        if (TreeCalls.StatusOf(file).Mode is var mode && (mode & TreeStatus.OwnerAccess) != TreeStatus.OwnerAccess)
+            TreeCalls.SetMode(file, mode | TreeStatus.OwnerAccess);
+    }
+
+    private static TreeStatus? StatusOf(SafeFileHandle parent, string name)
+    {
+        using var file = TreeCalls.Find(parent, name);
+        return file is null ? null : TreeCalls.StatusOf(file);
+    }
+
+    private static SafeFileHandle Open(SafeFileHandle parent, string name, uint type)
+    {
+        var file = TreeCalls.Find(parent, name);
+        if (file is not null && TreeCalls.StatusOf(file).Type == type)
+            return file;
+        file?.Dispose();
+        throw new IOException("the file is missing from the copy, or has another type");
+    }
+}

@@ -1,0 +1,246 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Orchestrator.NodeAgent.Volumes.TreeSync;
+
+/// <summary>The settings of one pass.</summary>
+/// <param name="Progress">called for each file and block with the bytes read; throws to end the pass</param>
+internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
+{
+    /// <summary>Nothing writes to the tree. The receiver verifies its copy, and no pass follows.</summary>
+    public bool IsFinal { get; init; }
+
+    /// <summary>A stamp younger than this may survive a further change, because timestamps are coarse.</summary>
+    public TimeSpan Guard { get; init; } = TimeSpan.FromSeconds(2);
+}
+
+/// <summary>
+/// One pass over a tree that may be changing. It merges a sorted walk with the index of what the receiver has, writes
+/// the instructions that make the two equal, and writes the receiver's new index. Synchronous.
+/// </summary>
+internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter output, TreePass pass) : IDisposable
+{
+    private readonly byte[] _buffer = new byte[TreeWire.BlockBytes];
+    private readonly TreeSummary _summary = new();
+    private readonly List<string> _path = [];
+
+    /// <summary>Files with hard links, until all their names were seen.</summary>
+    private readonly Dictionary<(ulong, ulong), (string Path, uint Unseen)> _links = [];
+
+    /// <summary>How many directories of the path the receiver has entered. It never sees unchanged ones.</summary>
+    private int _entered;
+
+    private bool _tracksMappedWrites;
+
+    /// <summary>Writes the index of a receiver's tree, so that an interrupted transfer sends no block twice.</summary>
+    public static void Describe(SafeFileHandle root, BinaryWriter index, TimeProvider clock, Action<int> progress)
+    {
+        using var sender = new TreeSender(
+            new TreeIndex(null), index, BinaryWriter.Null, new(clock, progress) { IsFinal = true });
+        sender.Run(root);
+    }
+
+    public void Run(SafeFileHandle root)
+    {
+        try
+        {
+            var status = TreeCalls.StatusOf(root);
+            _tracksMappedWrites = TreeCalls.TracksMappedWrites(root);
+            _summary.Add(0, "", status);
+            VisitChildren(root);
+            Close(root, status);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw TreeWire.At(_path, e);
+        }
+        TreeIndex.WriteEnd(index);
+        output.Write(pass.IsFinal);
+        output.WriteHash(_summary.Digest);
+    }
+
+    public void Dispose() => _summary.Dispose();
+
+    private void VisitChildren(SafeFileHandle directory)
+    {
+        var depth = _path.Count + 1;
+        foreach (var name in TreeCalls.List(directory))
+        {
+            while (old.Entry.Depth == depth && string.CompareOrdinal(old.Entry.Name, name) < 0)
+                DeleteOld();
+            _path.Add(name);
+            TreeWire.RequireDepth(depth);
+            pass.Progress(0);
+            // The old entry of a file that has just vanished is deleted with the next name.
+            using (var file = TreeCalls.Find(directory, name))
+                if (file is not null)
+                    Visit(file, name, depth);
+            _path.RemoveAt(depth - 1);
+        }
+        while (old.Entry.Depth == depth)
+            DeleteOld();
+    }
+
+    private void DeleteOld()
+    {
+        Begin(TreeOperation.Delete, old.Entry.Name, old.Entry.Depth);
+        old.SkipSubtree();
+    }
+
+    private void Visit(SafeFileHandle file, string name, int depth)
+    {
+        var settled = pass.Clock.GetUtcNow() - pass.Guard;
+        var status = TreeCalls.StatusOf(file);
+        _summary.Add(depth, name, status);
+        var original = status.Type == TreeStatus.Directory ? null : EarlierNameOf(status);
+        var kind = original is not null ? TreeEntryKind.Link : status.Type switch
+        {
+            TreeStatus.Directory => TreeEntryKind.Directory,
+            TreeStatus.RegularFile => TreeEntryKind.File,
+            _ => TreeEntryKind.Special,
+        };
+        if (old.Entry.Depth == depth && old.Entry.Name == name && old.Entry.Kind != kind)
+            old.SkipSubtree();
+        var isKnown = old.Entry.Depth == depth && old.Entry.Name == name;
+        var isUnchanged = isKnown && old.Entry.Stamp == status.Stamp;
+        if (isUnchanged && kind is TreeEntryKind.File or TreeEntryKind.Special)
+        {
+            old.CopyEntry(index);
+            return;
+        }
+        var isReliable = !pass.IsFinal && (_tracksMappedWrites || kind != TreeEntryKind.File)
+            && status.Stamp.Changed.Seconds + (status.Stamp.Changed.Nanos / 1e9)
+                < (settled - DateTimeOffset.UnixEpoch).TotalSeconds;
+        TreeIndex.Write(index, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
+        if (kind == TreeEntryKind.File)
+            SendFile(file, status, isKnown, isReliable);
+        TreeIndex.WriteEnd(index);
+        if (isKnown)
+            old.Next();
+        if (kind == TreeEntryKind.Directory)
+            SendDirectory(file, status, isUnchanged);
+        else if (kind == TreeEntryKind.Special)
+            SendSpecial(file, status);
+        else if (original is not null)
+            SendLink(original);
+    }
+
+    private string? EarlierNameOf(TreeStatus status)
+    {
+        if (status.Links < 2)
+            return null;
+        if (!_links.Remove(status.Identity, out var first))
+            _links.Add(status.Identity, (string.Join('/', _path), status.Links - 1));
+        else if (first.Unseen > 1)
+            _links.Add(status.Identity, first with { Unseen = first.Unseen - 1 });
+        return first.Path;
+    }
+
+    private void SendDirectory(SafeFileHandle directory, TreeStatus status, bool isUnchanged)
+    {
+        if (!isUnchanged)
+            Enter(_path.Count);
+        VisitChildren(directory);
+        if (_entered < _path.Count)
+            return;
+        Close(directory, status);
+        _entered--;
+    }
+
+    private void SendSpecial(SafeFileHandle file, TreeStatus status)
+    {
+        Begin(TreeOperation.Special, _path[^1], _path.Count);
+        output.Write(status.Type);
+        output.Write(status.Device);
+        output.WriteText(status.Type == TreeStatus.SymbolicLink ? TreeCalls.ReadLink(file, _buffer) : "");
+        TreeMetadata.Send(output, file, status, _buffer);
+    }
+
+    /// <summary>Sent in every pass, because the original may have been replaced.</summary>
+    private void SendLink(string original)
+    {
+        Begin(TreeOperation.Link, _path[^1], _path.Count);
+        var names = original.Split('/');
+        output.Write(names.Length);
+        foreach (var name in names)
+            output.WriteText(name);
+    }
+
+    private void SendFile(SafeFileHandle file, TreeStatus status, bool isKnown, bool isReliable)
+    {
+        using var content = TreeCalls.OpenForReading(file);
+        // From here on, a write through a memory mapping faults, and so changes the stamp.
+        if (isReliable)
+            TreeCalls.WriteBack(content);
+        Begin(isKnown ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
+        foreach (var block in ReadBlocks(content, status.Stamp.Size))
+        {
+            TreeIndex.Write(index, block);
+            if (!isKnown || !ConsumeOldBlocks(block))
+            {
+                output.Write((byte)TreeOperation.Write);
+                TreeIndex.Write(output, block);
+                output.Write(_buffer, 0, block.Length);
+            }
+            pass.Progress(block.Length);
+        }
+        if (isKnown)
+            ConsumeOldBlocks(new TreeBlock(long.MaxValue, 0, 0));
+        output.Write((byte)TreeOperation.Close);
+        output.Write(status.Stamp.Size);
+        TreeMetadata.Send(output, file, status, _buffer);
+    }
+
+    /// <summary>Reads each block into the buffer. Blocks end at holes and at multiples of the block size.</summary>
+    private IEnumerable<TreeBlock> ReadBlocks(SafeFileHandle content, long size)
+    {
+        for (long offset = 0; offset < size && TreeCalls.NextExtent(content, offset) is var (start, hole);)
+            for (offset = start; offset < Math.Min(hole, size);)
+            {
+                var wanted = Math.Min(Math.Min(hole, size) - offset, _buffer.Length - (offset % _buffer.Length));
+                var length = RandomAccess.Read(content, _buffer.AsSpan(0, (int)wanted), offset);
+                if (length == 0)
+                    yield break; // truncated meanwhile
+                yield return new(offset, length, TreeWire.Hash(_buffer.AsSpan(0, length)));
+                offset += length;
+            }
+    }
+
+    /// <summary>Erases the receiver's blocks that begin before the end of this one, unless it covers them.</summary>
+    /// <returns>whether the receiver has this block already</returns>
+    private bool ConsumeOldBlocks(TreeBlock block)
+    {
+        var (end, isThere) = (block.Offset + block.Length, false);
+        for (; old.Block is { } previous && previous.Offset < end; old.NextBlock())
+        {
+            isThere |= previous == block;
+            if (previous.Offset >= block.Offset && previous.Offset + previous.Length <= end)
+                continue;
+            output.Write((byte)TreeOperation.Punch);
+            output.Write(previous.Length);
+            output.Write(previous.Offset);
+        }
+        return isThere;
+    }
+
+    private void Begin(TreeOperation operation, string name, int depth)
+    {
+        Enter(depth - 1);
+        output.Write((byte)operation);
+        output.WriteText(name);
+    }
+
+    private void Enter(int depth)
+    {
+        for (; _entered < depth; _entered++)
+        {
+            output.Write((byte)TreeOperation.Enter);
+            output.WriteText(_path[_entered]);
+        }
+    }
+
+    private void Close(SafeFileHandle directory, TreeStatus status)
+    {
+        output.Write((byte)TreeOperation.Close);
+        TreeMetadata.Send(output, directory, status, _buffer);
+    }
+}

@@ -1,0 +1,48 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using Microsoft.Win32.SafeHandles;
+
+namespace Orchestrator.NodeAgent.Volumes.TreeSync;
+
+/// <summary>The size of a tree, and a digest of its names, types, modes, owners and file sizes.</summary>
+internal sealed class TreeSummary : IDisposable
+{
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+
+    /// <summary>Without holes.</summary>
+    public long Bytes { get; private set; }
+
+    public long Files { get; private set; }
+
+    public UInt128 Digest => BinaryPrimitives.ReadUInt128LittleEndian(_hash.GetCurrentHash());
+
+    /// <param name="progress">called for each file with 0 bytes; throws to end the walk</param>
+    public void AddTree(SafeFileHandle root, Action<int> progress) => AddTree(root, 0, "", progress);
+
+    public void Add(int depth, string name, TreeStatus status)
+    {
+        var size = status.Type == TreeStatus.RegularFile ? status.Stamp.Size : 0;
+        Bytes += Math.Min(size, status.AllocatedBytes) / Math.Max(status.Links, 1);
+        Files++;
+        ReadOnlySpan<long> fields = [depth, name.Length, status.Mode, status.User, status.Group, size];
+        _hash.AppendData(MemoryMarshal.AsBytes(fields));
+        _hash.AppendData(MemoryMarshal.AsBytes(name.AsSpan()));
+    }
+
+    public void Dispose() => _hash.Dispose();
+
+    private void AddTree(SafeFileHandle file, int depth, string name, Action<int> progress)
+    {
+        progress(0);
+        TreeWire.RequireDepth(depth);
+        var status = TreeCalls.StatusOf(file);
+        Add(depth, name, status);
+        foreach (var childName in status.Type == TreeStatus.Directory ? TreeCalls.List(file) : [])
+        {
+            using var child = TreeCalls.Find(file, childName);
+            if (child is not null)
+                AddTree(child, depth + 1, childName, progress);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+using Orchestrator.NodeAgent.Pods;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Volumes;
+
+/// <summary>Finds the <see cref="TaskStatus.ImageVolumes"/> of a task's main container and sidecars. Pure.</summary>
+internal static class UncoveredVolumes
+{
+    public static ImmutableArray<string> Of(TaskRecord task, ContainerFinding.Seen seen)
+    {
+        if (!task.IsPod && seen.Container.AnonymousVolumes.IsEmpty)
+            return [];
+        var ofSidecars = new PodView(task, seen).StartedSidecars.SelectMany(
+            sidecar => ImageVolumes.Uncovered(sidecar.Spec.Container, sidecar.Seen?.AnonymousVolumes ?? []));
+        return
+        [
+            .. ImageVolumes.Uncovered(task.Assignment.Template.Container, seen.Container.AnonymousVolumes)
+                .Union(ofSidecars).Take(ImageVolumes.MaxPaths),
+        ];
+    }
+}

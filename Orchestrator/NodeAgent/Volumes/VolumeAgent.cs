@@ -1,0 +1,129 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.NodeAgent.Engines;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Volumes;
+
+/// <summary>Removes volumes and stores their identities for the managers, and keeps the inventory current.</summary>
+internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor monitor)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdentityRetryDelay = TimeSpan.FromSeconds(30);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.VolumeAgent");
+    private readonly Signal _requested = new(agent.Clock);
+    private readonly Signal _identitiesDue = new(agent.Clock);
+    private volatile VolumeRemovalSet _requests = new();
+
+    public void Take(VolumeRemovalSet requests)
+    {
+        _requests = requests;
+        _requested.Set();
+        _identitiesDue.Set();
+    }
+
+    public async Task WatchAsync(CancellationToken ct)
+    {
+        while (agent.Runtime is IVolumeRuntime runtime)
+        {
+            try
+            {
+                await runtime.WatchVolumesAsync(VolumesChanged, ct);
+            }
+            catch (RuntimeException e)
+            {
+                LogRetry(e.Message);
+            }
+            await Task.Delay(RetryDelay, agent.Clock, ct);
+        }
+    }
+
+    public async Task RemoveAsync(CancellationToken ct)
+    {
+        // A result is kept while its request is, so that no request is carried out twice.
+        var results = new List<VolumeRemovalResult>();
+        for (var isDone = true; agent.Runtime is IVolumeRuntime runtime;)
+        {
+            await (isDone ? _requested.WaitAsync(ct) : _requested.WaitAsync(RetryDelay, ct));
+            var requests = _requests.Removals;
+            results.RemoveAll(result => requests.All(request => request.Id != result.Removal));
+            foreach (var request in requests.ExceptBy([.. results.Select(result => result.Removal)], one => one.Id))
+                if (await TryRemoveAsync(runtime, request, ct) is { } result)
+                    results.Add(result);
+            monitor.ReportRemovals([.. results]);
+            isDone = results.Count == requests.Length;
+        }
+    }
+
+    /// <summary>An update stays requested until the inventory shows it.</summary>
+    public async Task StoreIdentitiesAsync(CancellationToken ct)
+    {
+        while (agent.Runtime is IVolumeRuntime runtime)
+        {
+            await (_requests.Identities.IsEmpty
+                ? _identitiesDue.WaitAsync(ct)
+                : _identitiesDue.WaitAsync(IdentityRetryDelay, ct));
+            var hasChanged = false;
+            foreach (var update in _requests.Identities)
+                hasChanged |= await TryStoreAsync(runtime, update, ct);
+            if (hasChanged)
+                monitor.Suspect();
+        }
+    }
+
+    private void VolumesChanged()
+    {
+        _identitiesDue.Set();
+        monitor.Suspect();
+    }
+
+    private async Task<bool> TryStoreAsync(IVolumeRuntime runtime, VolumeIdentityUpdate update, CancellationToken ct)
+    {
+        try
+        {
+            return await runtime.LocateVolumeAsync(update.Volume, ct) is { } data
+                && VolumeIdentityFile.Update(data, update.Identity);
+        }
+        catch (Exception e) when (e is RuntimeException or IOException or UnauthorizedAccessException)
+        {
+            LogRetry(e.Message);
+            return false;
+        }
+    }
+
+    /// <returns>null: to be retried</returns>
+    private async Task<VolumeRemovalResult?> TryRemoveAsync(
+        IVolumeRuntime runtime, VolumeRemoval request, CancellationToken ct)
+    {
+        if (monitor.Current is not { RuntimeError.Length: 0 } node)
+            return null;
+        if (request.Volume.HasBecomeCurrent(node.Volumes?.Find(request.Volume.EngineName)))
+            return new VolumeRemovalResult
+            {
+                Removal = request.Id, Error = "it became the current copy after the cluster backup was taken",
+            };
+        try
+        {
+            // A superseded copy would count as gone, and stay on the disk.
+            await runtime.RemoveVolumeAsync(request.Volume with { Generation = long.MaxValue }, ct);
+            LogRemoved(request.Volume.EngineName);
+            return new VolumeRemovalResult { Removal = request.Id };
+        }
+        catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
+        {
+            return new VolumeRemovalResult { Removal = request.Id, Error = e.Message };
+        }
+        catch (RuntimeException e)
+        {
+            LogRetry(e.Message);
+            return null;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Information, "removed volume {Volume} on the managers' request")]
+    private partial void LogRemoved(string volume);
+
+    [LoggerMessage(LogLevel.Debug, "a volume request to the engine failed and is retried: {Error}")]
+    private partial void LogRetry(string error);
+}

@@ -1,5 +1,0 @@
-namespace Orchestrator.Primitives;
-
-/// <summary>The result of a program that has exited.</summary>
-/// <param name="Errors">empty when they were not redirected</param>
-public sealed record ProgramAnswer(int ExitCode, string Output, string Errors = "");

@@ -1,0 +1,24 @@
+namespace Orchestrator.Raft.Log;
+
+/// <summary>Words for stored bytes that cannot be trusted.</summary>
+internal static class Corruption
+{
+    /// <summary>
+    /// Never an older copy of the directory: a member that forgot its votes and acknowledgements can lose what the
+    /// group has promised.
+    /// </summary>
+    public const string WayOut = "If the cluster has other managers: check the disk, move the raft directory away and "
+        + "start the daemon; this host rejoins automatically as a new member. If this was the only manager: move the "
+        + "whole data directory away and restore a backup with swarmnet restore. Do not put back an older copy "
+        + "of the directory.";
+
+    private const string Advice =
+        " Nothing was truncated or changed. Acknowledged changes may be affected, so the manager "
+        + "does not start. " + WayOut;
+
+    public static LogException At(string path, long offset, string what) =>
+        new(LogFailure.Corrupt, $"the Raft log is corrupt: {path}, offset {offset}: {what}.{Advice}");
+
+    public static LogException In(string directory, string what) =>
+        new(LogFailure.Corrupt, $"the Raft log in {directory} is corrupt: {what}.{Advice}");
+}

@@ -1,0 +1,79 @@
+using Orchestrator.Core.Primitives;
+using Orchestrator.Raft.Algorithm;
+using Orchestrator.Raft.Log;
+
+namespace Orchestrator.Raft;
+
+/// <summary>Puts a node together from what its directory holds.</summary>
+internal static class NodeOpening
+{
+    /// <exception cref="LogException">the directory cannot be used</exception>
+    public static NodeLoopContext Open(RaftNodeOptions options, RaftContext context)
+    {
+        var opened = RaftStorage.Open(StorageOptions(options, context), context.Disk, context.Ids.Fill, context.Logger);
+        try
+        {
+            return Assemble(options, context, opened);
+        }
+        catch
+        {
+            opened.Storage.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The first member of a new group.</summary>
+    public static NewMember Founder(RaftNodeOptions options, RaftContext context)
+    {
+        var id = new MemberId((ulong)context.Ids.NextNumber() | 1); // never nobody
+        return new NewMember(id, new Membership
+        {
+            Incarnation = (ulong)context.Ids.NextNumber(),
+            Members = [new Member(id, options.Node, options.Address, Votes: true)],
+        });
+    }
+
+    public static RaftStorageOptions StorageOptions(RaftNodeOptions options, RaftContext context) => new()
+    {
+        Directory = options.Directory,
+        Node = options.Node,
+        IfNew = context.IfNew ?? Founder(options, context),
+        Seal = context.Seal,
+        SegmentBytes = options.SegmentBytes,
+        KeptEntries = options.KeptEntries,
+        KeptBytes = options.KeptBytes,
+    };
+
+    private static NodeLoopContext Assemble(RaftNodeOptions options, RaftContext context, OpenedStorage opened)
+    {
+        var self = opened.Storage.Member.Id;
+        var start = opened.State;
+        var state = new ReplicatedState(context.Machine);
+        if (opened.Snapshot is { } snapshot)
+            state.ReadSnapshot(snapshot.Position.Index, snapshot.State)();
+        var core = new RaftCore(options.ForCore(self, (int)context.Ids.NextNumber()), start);
+        var wake = new Signal(context.Time);
+        var loop = new NodeLoopContext
+        {
+            Options = options,
+            Self = self,
+            Core = core,
+            Disk = new NodeDisk(opened.Storage, state.ReadSnapshot, wake.Set, context.Logger),
+            State = state,
+            Start = new AppliedState(start.Snapshot, start.Membership),
+            Inbox = new NodeInbox(options, wake.Set),
+            Wake = wake,
+            Board = new StatusBoard(new MemberStatus
+            {
+                Self = self,
+                Membership = core.Membership,
+                Committed = core.CommittedMembership,
+                Format = context.Format,
+            }),
+            Outside = context,
+        };
+        loop.Applied(start.Snapshot.Index);
+        context.Transport.Attach(self, start.Membership.Incarnation, context.Format, loop.Inbox.Lose);
+        return loop;
+    }
+}

@@ -1,0 +1,20 @@
+using System.Diagnostics.Metrics;
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.Raft;
+
+/// <summary>What a manager's log counts.</summary>
+internal static class RaftInstruments
+{
+    public static readonly Histogram<double> Transactions = Instruments.Seconds(
+        "swarm_raft_transaction_latency_seconds", "Raft transaction latency.");
+
+    public static readonly Histogram<double> Snapshots = Instruments.Seconds(
+        "swarm_raft_snapshot_latency_seconds", "Raft snapshot create latency.");
+
+    public static readonly Histogram<double> Flushes = Instruments.Seconds(
+        "swarmnet_raft_flush_seconds", "Time to flush one batch of changes to disk");
+
+    public static readonly UpDownCounter<long> Waiting = Instruments.Present(
+        "swarmnet_raft_waiting_changes", "Changes proposed by this manager that are waiting for a quorum");
+}

@@ -1,0 +1,137 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Orchestrator.Core.Primitives;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Raft.Algorithm;
+using Orchestrator.Raft.Log;
+
+namespace Orchestrator.Raft;
+
+/// <summary>
+/// All that the log drives: the state machine, and the sessions that keep a command from counting twice.
+/// </summary>
+/// <remarks>
+/// A snapshot is <see cref="CommandEnvelope.Mark"/>, a version, the length of the sessions (4 bytes, little-endian),
+/// the sessions and the state machine's own. Snapshots and commands without the mark are of the time before sessions.
+/// </remarks>
+internal sealed class ReplicatedState(IStateMachine machine)
+{
+    private const byte SnapshotVersion = 1;
+    private const int HeaderSize = 6;
+
+    private readonly ClientSessions _sessions = new();
+
+    /// <summary>What became of the entry's command; null when it has none, or one that nobody waits for.</summary>
+    /// <exception cref="LogException">the command cannot be read: to skip it would make this member differ</exception>
+    public AppliedCommand? Apply(LogEntry entry)
+    {
+        if (entry.Kind != EntryKind.Command)
+            return null;
+        AppliedCommand? applied = null;
+        Guarded($"entry {entry.Index} of the Raft log", () =>
+        {
+            if (CommandEnvelope.IsEnvelope(entry.Payload.Span))
+                applied = Apply(entry, CommandEnvelope.Decode(entry.Payload));
+            else
+                machine.Apply(entry.Index, entry.Payload);
+        });
+        return applied;
+    }
+
+    /// <inheritdoc cref="IStateMachine.CaptureSnapshot"/>
+    public Action<IBufferWriter<byte>> CaptureSnapshot()
+    {
+        var sessions = _sessions.ToImage();
+        var state = machine.CaptureSnapshot();
+        return output =>
+        {
+            WriteSessions(output, RecordSerializer.Serialize(sessions));
+            state(output);
+        };
+    }
+
+    /// <inheritdoc cref="IStateMachine.ReadSnapshot"/>
+    /// <exception cref="LogException">the snapshot cannot be read</exception>
+    public Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot)
+    {
+        Action? put = null;
+        Guarded($"the snapshot at index {index}", () =>
+        {
+            var length = SessionsIn(snapshot.Span);
+            var sessions = length is { } bytes
+                ? RecordSerializer.Deserialize<SessionsImage>(snapshot.Slice(HeaderSize, bytes))
+                : new SessionsImage();
+            var state = machine.ReadSnapshot(index, length is { } skip ? snapshot[(HeaderSize + skip)..] : snapshot);
+            put = () =>
+            {
+                _sessions.Restore(sessions);
+                state();
+            };
+        });
+        return put!;
+    }
+
+    private static void WriteSessions(IBufferWriter<byte> output, byte[] sessions)
+    {
+        var header = output.GetSpan(HeaderSize);
+        header[0] = CommandEnvelope.Mark;
+        header[1] = SnapshotVersion;
+        BinaryPrimitives.WriteInt32LittleEndian(header[2..], sessions.Length);
+        output.Advance(HeaderSize);
+        output.Write(sessions);
+    }
+
+    private AppliedCommand Apply(LogEntry entry, in CommandEnvelope envelope)
+    {
+        var verdict = _sessions.Begin(envelope, entry.Index);
+        var result = verdict.Result;
+        if (verdict.Answer == SessionAnswer.New)
+        {
+            result = envelope.FenceTerm != 0 && envelope.FenceTerm != entry.Term
+                ? new Applied(entry.Index, new Refusal(RefusalKind.Stale, FencedProposer.Subject))
+                : machine.Apply(entry.Index, envelope.Command);
+            _sessions.End(envelope, result);
+        }
+        return new AppliedCommand(envelope.Client, envelope.Sequence)
+        {
+            Result = verdict.Answer == SessionAnswer.Forgotten ? null : result,
+        };
+    }
+
+    /// <summary>Bytes of the sessions; null for a snapshot without.</summary>
+    private static int? SessionsIn(ReadOnlySpan<byte> snapshot)
+    {
+        if (snapshot is not [CommandEnvelope.Mark, ..])
+            return null;
+        if (snapshot.Length < HeaderSize)
+            throw new InvalidDataException($"the snapshot ends after {snapshot.Length} bytes");
+        if (snapshot[1] != SnapshotVersion)
+            throw new InvalidDataException(
+                $"the snapshot has version {snapshot[1]}, but this swarmnet supports version {SnapshotVersion}");
+        var length = BinaryPrimitives.ReadInt32LittleEndian(snapshot[2..]);
+        if (length < 0 || length > snapshot.Length - HeaderSize)
+            throw new InvalidDataException(
+                $"the snapshot of {snapshot.Length} bytes has an invalid session data length of {length} bytes");
+        return length;
+    }
+
+    private static void Guarded(string what, Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (InvalidDataException e)
+        {
+            throw new LogException(LogFailure.Unreadable, $"{what} is intact but cannot be applied: {e.Message}. "
+                + "The manager stops rather than skip it; a newer version may have written it.", e);
+        }
+    }
+}
+
+/// <summary>A command that came out of the log, for whoever waits for it.</summary>
+internal readonly record struct AppliedCommand(UInt128 Client, ulong Sequence)
+{
+    /// <summary>Null: nobody knows any more whether an earlier copy was applied; this one was not.</summary>
+    public Applied? Result { get; init; }
+}

@@ -1,0 +1,59 @@
+using Microsoft.Extensions.Logging;
+
+namespace Orchestrator.Raft;
+
+/// <summary>Shows on the board how things stand. For the node's loop only.</summary>
+internal sealed partial class StatusView(NodeLoopContext context)
+{
+    private const string Silent =
+        "the manager is connected but does not respond: it is hung, cannot connect back, or has lost data";
+
+    private readonly ILogger _logger = context.Outside.Logger;
+    private ImmutableArray<PeerStatus> _peers = [];
+    private bool _hasToldOfLoss;
+
+    /// <summary>Looks at the others: often enough for people, too costly for each turn.</summary>
+    public void Tick()
+    {
+        var peers = ImmutableArray.CreateBuilder<PeerStatus>();
+        foreach (var member in context.Core.Membership.Members)
+        {
+            if (member.Id == context.Self)
+                continue;
+            var link = context.Transport.LinkTo(member.Id);
+            var known = context.Core.Progress.FirstOrDefault(each => each.Id == member.Id);
+            var isReachable = context.IsReachable(member.Id);
+            var problem = link.IsUp && !isReachable ? Silent : link.Problem;
+            peers.Add(new PeerStatus(member, known.Match, isReachable, problem) { Format = link.Format });
+        }
+        _peers = peers.ToImmutable();
+    }
+
+    public void Show(ulong applied, Leadership? leadership)
+    {
+        var core = context.Core;
+        var status = new MemberStatus
+        {
+            Self = context.Self,
+            Role = core.Role,
+            Term = core.Term,
+            Leader = core.Leader,
+            CommitIndex = core.CommitIndex,
+            AppliedIndex = applied,
+            LastIndex = core.LastPosition.Index,
+            IsWriting = context.Disk.IsWriting,
+            Membership = core.Membership,
+            Committed = core.CommittedMembership,
+            Format = context.Outside.Format,
+            Peers = _peers,
+            LostData = core.LostData ?? "",
+        };
+        context.Board.Show(status, leadership);
+        if (status.LostData.Length > 0 && !_hasToldOfLoss)
+            LogLostData(status.LostData);
+        _hasToldOfLoss |= status.LostData.Length > 0;
+    }
+
+    [LoggerMessage(LogLevel.Critical, "this manager no longer participates in the Raft group: {Why}")]
+    private partial void LogLostData(string why);
+}

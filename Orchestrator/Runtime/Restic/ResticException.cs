@@ -1,7 +1,0 @@
-namespace Orchestrator.Runtime.Restic;
-
-/// <summary>A failure of restic, with a message for the user that contains no credentials.</summary>
-internal sealed class ResticException(string message) : Exception(message)
-{
-    public bool IsLocked { get; init; }
-}
