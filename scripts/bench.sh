@@ -68,18 +68,19 @@ if [ -z "${SWARMNET_BINARY:-}" ]; then
   scripts/publish.sh >&2
   export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
 fi
-dotnet build Orchestrator.Tests -c Release -v q >&2
+scripts/testing/build.sh Orchestrator.Tests/Benchmarks >&2
 
-run_tests() {
+run_tests() { # run_tests PROJECT PREFIX
   : >"$SWARMNET_BENCH_OUT"
-  dotnet test Orchestrator.Tests/bin/Release/net10.0/Orchestrator.Tests.dll --logger "console;verbosity=normal" \
-    --filter "TestCategory=Benchmark$1" -- NUnit.ExplicitMode=Relaxed 2>&1 |
+  dotnet test "Orchestrator.Tests/$1/bin/Release/net10.0/Orchestrator.Tests.$1.dll" \
+    --logger "console;verbosity=normal" --filter "TestCategory=Benchmark&FullyQualifiedName~.$2" \
+    -- NUnit.ExplicitMode=Relaxed 2>&1 |
     tee "$log" | { grep --line-buffered -E '^ *(fleet|autoscale): ' || true; } >&2 ||
     { cat "$SWARMNET_BENCH_OUT"; cat "$log" >&2; exit 1; }
 }
 
 measure() {
-  run_tests "&FullyQualifiedName~Benchmarks.$1"
+  run_tests Benchmarks "$1"
   [ -s "$SWARMNET_BENCH_OUT" ] || { echo "bench.sh: $1 gave no figures" >&2; cat "$log" >&2; exit 1; }
   cat "$SWARMNET_BENCH_OUT"
 }
@@ -87,11 +88,13 @@ measure() {
 for name in "${names[@]}"; do
   case $name in
     micro)
-      # By name: NUnit skips explicit tests under a negated filter.
-      filter=$(printf '|FullyQualifiedName~.%s.' ApiBenchmarks RaftNodeBenchmark CoreSpeed SpeedTests)
-      run_tests "&(${filter:1})"
-      cat "$log" >&2
-      grep -q '^ *Passed ' "$log" || { echo "bench.sh: micro ran no benchmark" >&2; exit 1; }
+      for fixture in ApiBenchmarks RaftNodeBenchmark CoreSpeed SpeedTests; do
+        project=$(scripts/testing/find-tests.sh ".$fixture." Unit Benchmarks | cut -d/ -f2)
+        [ "$project" = Benchmarks ] || scripts/testing/build.sh "Orchestrator.Tests/$project" >&2
+        run_tests "$project" "$fixture."
+        cat "$log" >&2
+        grep -q '^ *Passed ' "$log" || { echo "bench.sh: $fixture ran no benchmark" >&2; exit 1; }
+      done
       continue ;;
     raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/testing/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;

@@ -91,13 +91,13 @@ if [ -z "${SWARMNET_BINARY:-}" ] && [ "$peer" != dotnext ]; then
   scripts/publish.sh >&2 || exit 3
   export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
 fi
-dotnet build Orchestrator.Tests -c Release -v q >&2 || exit 3
+run=.ChaosLongRun project=Orchestrator.Tests/Integration
+[ -z "$peer" ] || run=.PeerLongRun project=Orchestrator.Tests/Benchmarks
+scripts/testing/build.sh $project >&2 || exit 3
 
-run=Chaos.ChaosLongRun
-[ -z "$peer" ] || run=Peers.PeerLongRun
 tail -n +1 -f "$SWARMNET_CHAOS_OUT" &
 showing=$!
-TMPDIR=$work setsid dotnet test Orchestrator.Tests -c Release --no-build -v q --logger "console;verbosity=normal" \
+TMPDIR=$work setsid dotnet test $project -c Release --no-build -v q --logger "console;verbosity=normal" \
   --filter "FullyQualifiedName~$run" -- NUnit.ExplicitMode=Relaxed >"$work/log" 2>&1 </dev/null &
 running=$!
 status=0

@@ -61,7 +61,8 @@ find_binary() {
     [ -x "$here/publish.sh" ] || { usage >&2; fail "no binary found: specify BINARY"; }
     command -v dotnet >/dev/null 2>&1 || fail "building requires the .NET 10 SDK, but dotnet was not found: install the SDK
 (https://dotnet.microsoft.com/download), or specify a binary that was built elsewhere"
-    "$here/publish.sh" || fail "the build failed"
+    # The build cache stays in the clone, so that it is removed with it.
+    XDG_CACHE_HOME=$here/../artifacts/cache "$here/publish.sh" || fail "the build failed"
     binary_path=$here/../artifacts/swarmnet/swarmnet
 }
 

@@ -12,9 +12,8 @@ mkdir -p $output
 
 files() { # files PATHSPEC...: committed or not
   local file
-  git ls-files --cached --others --exclude-standard -- "$@" ':!Orchestrator/Page/vendor' | while read -r file; do
-    [[ ! -f $file ]] || grep -qxF "$file" $config/exempt.txt || echo "$file"
-  done
+  git ls-files --cached --others --exclude-standard -- "$@" ':!Orchestrator/Executable/WebUi/Assets/vendor' |
+    { grep -vxFf $config/exempt.txt || true; } | while read -r file; do [[ ! -f $file ]] || echo "$file"; done
 }
 
 with_files() { xargs -r -d '\n' "$@"; }
@@ -61,7 +60,7 @@ check_csharp() {
   # repeat them. The separate output and compiler let this run beside tests; IDE0005 needs the documentation file.
   # With a nursery of 256 MB (hexadecimal), the compiler spends less time collecting.
   DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 \
-    dotnet build Orchestrator.Tests -c Release -v q --artifacts-path $output/dotnet --no-incremental \
+    dotnet build orchestrator.sln -c Release -v q --artifacts-path $output/dotnet --no-incremental \
     --disable-build-servers -p:RunAnalyzers=true -p:GenerateDocumentationFile=true -p:TreatWarningsAsErrors=false \
     >$log 2>&1 || { status=1; tail -n 5 $log; }
   grep -E ': (warning|error) ' $log | sed "s|^$PWD/||; s| \[/.*||" | sort -u && status=1

@@ -52,7 +52,8 @@ into_place() {
   install -D -m 644 "$common/completion.zsh" "$target/usr/share/zsh/vendor-completions/_swarmnet"
   install -D -m 644 "$common/completion.fish" "$target/usr/share/fish/vendor_completions.d/swarmnet.fish"
   install -D -m 644 LICENSE "$target/usr/share/doc/swarmnet/copyright"
-  install -m 644 Orchestrator/Page/vendor/LICENSE.txt "$target/usr/share/doc/swarmnet/copyright.web-ui"
+  install -m 644 Orchestrator/Executable/WebUi/Assets/vendor/LICENSE.txt \
+    "$target/usr/share/doc/swarmnet/copyright.web-ui"
   install -D -m 644 "$contents" "$target/usr/share/doc/swarmnet/swarmnet.spdx.json"
   install -d "$target/usr/share/man/man1"
   gzip -9n <"$common/swarmnet.1" >"$target/usr/share/man/man1/swarmnet.1.gz"

@@ -65,8 +65,5 @@ if [ "$arch" != "$own" ]; then
   chmod +x "$linker"
   other=("-p:CppCompilerAndLinker=$linker" "-p:ObjCopyName=${compilers%gcc}objcopy")
 fi
-# Separate intermediate files let this run beside an ordinary build.
-dotnet publish Orchestrator -c Release -r "linux-${arch/amd64/x64}" -o $output --artifacts-path artifacts/native -v q \
-  $managed "${other[@]}"
-# The next build changes it, and the list of what is inside is made of it.
-cp artifacts/native/obj/Orchestrator/project.assets.json "artifacts/assets-$arch.json"
+scripts/packaging/cached-publish.sh $output/swarmnet "artifacts/assets-$arch.json" "$compilers" \
+  -r "linux-${arch/amd64/x64}" $managed "${other[@]}"

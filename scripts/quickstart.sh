@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
-swarmnet=$PWD/Orchestrator/bin/Release/net10.0/swarmnet
+swarmnet=$PWD/Orchestrator/Executable/bin/Release/net10.0/swarmnet
 
 say() { printf '\n$ %s\n' "$*"; }
 can_have_networks() {
@@ -17,9 +17,9 @@ can_have_networks() {
   [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null
 }
 if [ "${1:-}" != apart ]; then
-  say dotnet build Orchestrator -c Release
+  say dotnet build Orchestrator/Executable -c Release
   # A single compiler run is too short to repay the JIT's profiling or a background collector.
-  DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0 dotnet build Orchestrator -c Release -v q
+  DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0 dotnet build Orchestrator/Executable -c Release -v q
   if can_have_networks; then exec unshare --net --mount --propagation slave bash scripts/quickstart.sh apart; fi
   publish=mode=host,target=8080
 else

@@ -32,8 +32,10 @@ package() ( # package NAME BINARY: sources come as a tar stream, so each version
   tar x
   if [[ -n $2 ]]; then
     install -D "$2" artifacts/swarmnet/swarmnet
-    dotnet restore Orchestrator -p:RuntimeIdentifier=linux-x64 -v q
-    cp Orchestrator/obj/project.assets.json artifacts/assets-amd64.json
+    project=Orchestrator/Executable
+    [[ -d $project ]] || project=Orchestrator # releases up to 0.3 are one project
+    dotnet restore $project -p:RuntimeIdentifier=linux-x64 -v q
+    cp $project/obj/project.assets.json artifacts/assets-amd64.json
   fi
   scripts/package.sh ${2:+--published}
 )

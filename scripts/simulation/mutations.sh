@@ -28,8 +28,8 @@ trap 'rm -rf "$scratch"' EXIT
 copy() {
   rm -rf "$scratch/tree"
   mkdir -p "$scratch/tree"
-  tar -C "$root" --exclude=bin --exclude=obj -cf - Orchestrator/Consensus/Core Orchestrator/Primitives \
-    Orchestrator.Tests/Simulation/Consensus scripts/simulation Directory.Build.props Directory.Packages.props global.json |
+  tar -C "$root" --exclude=bin --exclude=obj -cf - Orchestrator/Raft/Algorithm Orchestrator/Core/Primitives \
+    Orchestrator.Tests/Unit/Simulation/Raft scripts/simulation Directory.Build.props Directory.Packages.props global.json |
     tar -C "$scratch/tree" -xf -
 }
 
@@ -60,10 +60,10 @@ try_tests() {
   fi
   (cd "$tree" && git apply --whitespace=nowarn "$patch") 2>"$log" ||
     { echo "$name: DOES NOT APPLY any more"; cat "$log"; return 1; }
-  if ! dotnet build "$tree/Orchestrator.Tests" -c Release -v q >"$log" 2>&1; then
+  if ! dotnet build "$tree/Orchestrator.Tests/Unit" -c Release -v q >"$log" 2>&1; then
     echo "$name: DOES NOT COMPILE"
     grep -m3 error "$log"
-  elif dotnet test "$tree/Orchestrator.Tests" -c Release --no-build --filter "$filter" -- \
+  elif dotnet test "$tree/Orchestrator.Tests/Unit" -c Release --no-build --filter "$filter" -- \
     NUnit.StopOnError=true >"$log" 2>&1; then
     echo "$name: NOT CAUGHT"
   else

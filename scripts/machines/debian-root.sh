@@ -7,7 +7,7 @@
 # TARGET/repository has the packages that `swarmnet machine add` installs, and is the root's only apt source.
 set -euo pipefail
 mirror=$1 root=$2/root repository=$2/repository
-"$(dirname "$0")/testing/need-packages.sh" debootstrap dpkg-dev
+"$(dirname "$0")/../testing/need-packages.sh" debootstrap dpkg-dev
 
 mkdir -p "$repository/partial"
 unshare --mount debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,openssh-server,sudo,tcsh \
