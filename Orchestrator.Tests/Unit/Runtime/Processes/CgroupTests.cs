@@ -32,6 +32,14 @@ public sealed class CgroupTests
     }
 
     [Test]
+    public void A_supervisor_with_a_thread_in_the_group_is_not_a_process_of_the_task()
+    {
+        var group = Group("task");
+        File.WriteAllText(Path.Combine(group, "cgroup.procs"), $"1\n{Environment.ProcessId}\n");
+        Assert.That(new TaskCgroup([$"memory:{group}"]).Processes()!.Select(process => process.Pid), Is.EqualTo([1]));
+    }
+
+    [Test]
     public void Where_systemd_rules_tasks_are_in_a_group_that_it_has_delegated()
     {
         Group("", "cgroup.controllers", "cgroup.subtree_control");

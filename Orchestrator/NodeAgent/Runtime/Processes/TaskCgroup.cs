@@ -188,10 +188,14 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
             TryWrite($"{path}/tasks", thread ?? Environment.ProcessId.ToString());
     }
 
+    /// <summary>
+    /// Never this process. With cgroup v1, a thread that the runtime starts during <see cref="Inside"/> stays in the
+    /// group, and the supervisor would kill itself before it has saved the exit code.
+    /// </summary>
     private static IEnumerable<int> Pids(string group)
     {
         foreach (var line in ProcFiles.TryRead($"{PathOf(group)}/cgroup.procs").Split('\n'))
-            if (int.TryParse(line, out var pid))
+            if (int.TryParse(line, out var pid) && pid != Environment.ProcessId)
                 yield return pid;
     }
 
