@@ -34,6 +34,8 @@ else
   eligible='TestCategory!=Benchmark&TestCategory!=Long' hang_timeout=10m
 fi
 
+unit_workers=$(($(nproc) + 4)) # some tests wait for timers or processes
+
 # shellcheck source=scripts/testing/steps.sh
 source scripts/testing/steps.sh
 
@@ -94,19 +96,21 @@ use_managed_build() {
 }
 
 run() { # run PROJECT WORKERS LANE [CONDITION]
-  local isolation=() settings=()
-  [[ $1 != Unit ]] || settings=(--settings Orchestrator.Tests/Unit/unit.runsettings)
-  [[ $tier == sample ]] || isolation=(scripts/isolated.sh) # the other tiers download everything beforehand
+  local wrapper=(timeout --foreground 30m) options=()
+  # The upper tiers download everything beforehand. Naming a test that hangs costs a message for every test.
+  [[ $tier == sample ]] || wrapper=(scripts/isolated.sh) options=(--blame-hang-timeout "$hang_timeout")
+  if [[ $1 == Unit && -z $filter ]]; then options+=(--logger 'console;verbosity=minimal')
+  else options+=(--logger 'console;verbosity=normal'); fi
+  [[ $1 != Unit ]] || options+=(--settings Orchestrator.Tests/Unit/unit.runsettings)
   # The NUnit adapter silently drops a filter that selects more tests than its limit, 2000 by default.
-  step "$3" "${isolation[@]}" dotnet test "Orchestrator.Tests/$1/bin/Release/net10.0/Orchestrator.Tests.$1.dll" \
-    --filter "${4:+($4)&}$eligible" --logger "trx;LogFileName=$3.trx" --logger "console;verbosity=normal" \
-    --results-directory "$results" --blame-hang-timeout $hang_timeout "${settings[@]}" -- \
+  step "$3" "${wrapper[@]}" dotnet test "Orchestrator.Tests/$1/bin/Release/net10.0/Orchestrator.Tests.$1.dll" \
+    --filter "${4:+($4)&}$eligible" --logger "trx;LogFileName=$3.trx" --results-directory "$results" "${options[@]}" -- \
     NUnit.AssemblySelectLimit=1000000 "NUnit.NumberOfTestWorkers=$2" "NUnit.TestOutputXml=$PWD/$results/$3"
 }
 
 run_unit() { # run_unit LANE [CONDITION]
   build_tests Unit
-  run Unit $(($(nproc) + 4)) "$@"
+  run Unit $unit_workers "$@"
 }
 
 run_integration() { # run_integration LANE CONDITION: one fixture at a time
@@ -129,9 +133,10 @@ run_lanes() { # run_lanes GROUP CONDITION COUNT [FIRST LAST]: concurrently, all 
 when_idle() { setsid -w sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh "$@"; }
 
 run_sample() {
-  build_tests Unit
-  run_unit unit &
-  run_integration smoke 'TestCategory=Smoke&TestCategory!=Lab'
+  required_step build scripts/testing/build.sh Orchestrator.Tests/tests.slnf
+  run Unit $unit_workers unit &
+  # These daemons end before the JIT's optimization of hot methods would pay off (milliseconds, hexadecimal).
+  DOTNET_TC_CallCountingDelayMs=FFFF run Integration 0 smoke 'TestCategory=Smoke&TestCategory!=Lab'
 }
 
 run_filtered() {

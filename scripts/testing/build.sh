@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds a project and its references. Packages are restored only after a project file has changed.
 #
-#   scripts/testing/build.sh FOLDER    such as Orchestrator/Executable or Orchestrator.Tests/Unit
+#   scripts/testing/build.sh PROJECT    a folder such as Orchestrator.Tests/Unit, or a solution filter
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
@@ -9,8 +9,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # With a nursery of 256 MB (hexadecimal), it rarely collects.
 export DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0 DOTNET_gcServer=0 DOTNET_GCgen0size=10000000
 
-project=${1:?usage: build.sh FOLDER}
-stamp=$project/obj/restored-inputs
+project=${1:?usage: build.sh PROJECT}
+stamp=Orchestrator/Executable/obj/restored-${project##*/} # cleaning the build output removes it too
 inputs=$({ pwd; cat global.json Directory.* Orchestrator*/*/*.csproj; find Orchestrator* -maxdepth 1 -type f \
   -exec cat {} +; } | sha256sum)
 options=()

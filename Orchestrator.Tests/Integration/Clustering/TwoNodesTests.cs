@@ -6,26 +6,31 @@ namespace Orchestrator.Tests.Integration.Clustering;
 [Category("Smoke")]
 internal sealed class TwoNodesTests
 {
+    private readonly ReusedDaemon _first = new(new DaemonSetup { Hostname = "manager" });
+    private readonly ReusedDaemon _second = new(new DaemonSetup { Hostname = "worker" });
+#pragma warning disable NUnit1032 // the reused daemons own them
     private DaemonProcess _manager = null!;
     private DaemonProcess _worker = null!;
+#pragma warning restore NUnit1032
     private string _address = "";
 
     [SetUp]
     public async Task StartAsync()
     {
-        _manager = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "manager" });
-        _worker = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "worker" });
+        _manager = await _first.GetAsync();
+        _worker = await _second.GetAsync();
         _address = await _manager.InitAsync();
         await JoinAsync();
     }
 
     [TearDown]
+    public Task ResetAsync() => Task.WhenAll(_first.ResetAsync(), _second.ResetAsync());
+
+    [OneTimeTearDown]
     public async Task EndAsync()
     {
-        if (_manager is not null)
-            await _manager.DisposeAsync();
-        if (_worker is not null)
-            await _worker.DisposeAsync();
+        await _first.DisposeAsync();
+        await _second.DisposeAsync();
     }
 
     [Test]
@@ -64,7 +69,7 @@ internal sealed class TwoNodesTests
     [Test]
     public async Task Any_task_shows_what_it_uses_wherever_it_runs()
     {
-        await CreateWebAsync(2);
+        await CreateWebAsync(2, serves: true);
         var shown = (await _manager.SwarmnetAsync("top", "tasks", "--format", "{{.Node}} {{.Name}} {{.PIDs}} {{.MemUsage}}"))
             .Succeeded().Split('\n').Order().ToArray();
         Assert.That(shown, Has.Length.EqualTo(2));
@@ -75,7 +80,7 @@ internal sealed class TwoNodesTests
     [Test]
     public async Task A_worker_that_restarts_keeps_its_tasks_and_logs_of_both_nodes_merge()
     {
-        var before = await CreateWebAsync(4);
+        var before = await CreateWebAsync(4, serves: true);
         await _worker.Kill9Async();
         Assert.That(_worker.TaskProcesses(), Has.Length.EqualTo(2));
         await _worker.StartAgainAsync();
@@ -142,15 +147,15 @@ internal sealed class TwoNodesTests
         Assert.That((await _manager.Api.ReadAsync("/nodes")).AsArray(), Has.Count.EqualTo(3));
     }
 
-    private async Task<ImmutableArray<TaskReading>> CreateWebAsync(int replicas)
+    private async Task<ImmutableArray<TaskReading>> CreateWebAsync(int replicas, bool serves = false)
     {
-        await _manager.Api.CreateAsync(ServiceSpecs.Web("web", replicas));
+        await _manager.Api.CreateAsync(serves ? ServiceSpecs.Web("web", replicas) : ServiceSpecs.Idle("web", replicas));
         return await _manager.Api.WaitRunningAsync("web", replicas);
     }
 
     private async Task JoinAsync()
     {
-        var token = (await _manager.SwarmnetAsync("join-token", "-q", "worker")).Succeeded();
+        var token = (string)(await _manager.Api.ReadAsync("/swarm"))["JoinTokens"]!["Worker"]!;
         (await _worker.SwarmnetAsync("join", "--token", token, _address)).Succeeded();
         await ReadyAsync("ready");
     }

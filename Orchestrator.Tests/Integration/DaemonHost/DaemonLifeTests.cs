@@ -6,10 +6,18 @@ namespace Orchestrator.Tests.Integration.DaemonHost;
 [Category("Smoke")]
 internal sealed class DaemonLifeTests
 {
+    private readonly ReusedDaemon _daemon = new();
+
+    [TearDown]
+    public Task ResetAsync() => _daemon.ResetAsync();
+
+    [OneTimeTearDown]
+    public async Task EndAsync() => await _daemon.DisposeAsync();
+
     [Test]
     public async Task A_killed_daemon_leaves_its_tasks_alone_and_adopts_each_of_them_once()
     {
-        await using var daemon = await DaemonProcess.StartAsync();
+        var daemon = await _daemon.GetAsync();
         await daemon.InitAsync();
         await daemon.Api.CreateAsync(ServiceSpecs.Web("web", 3));
         var before = await daemon.Api.WaitRunningAsync("web", 3);
@@ -32,9 +40,9 @@ internal sealed class DaemonLifeTests
     [TestCase(0, "complete")]
     public async Task What_ended_without_a_daemon_is_reported_with_its_real_exit_code(int code, string state)
     {
-        await using var daemon = await DaemonProcess.StartAsync();
+        var daemon = await _daemon.GetAsync();
         await daemon.InitAsync();
-        var sign = Path.Combine(daemon.Scratch, "go");
+        var sign = Path.Combine(daemon.Scratch, $"go-{code}");
         await daemon.Api.CreateAsync(
             ServiceSpecs.Script("s", $"while [ ! -e {sign} ]; do sleep 0.05; done; exit {code}"));
         var task = (await daemon.Api.WaitRunningAsync("s", 1))[0];
@@ -51,9 +59,9 @@ internal sealed class DaemonLifeTests
     [Test]
     public async Task A_task_killed_without_a_daemon_is_replaced_when_there_is_one_again()
     {
-        await using var daemon = await DaemonProcess.StartAsync();
+        var daemon = await _daemon.GetAsync();
         await daemon.InitAsync();
-        await daemon.Api.CreateAsync(ServiceSpecs.Web("web", 2));
+        await daemon.Api.CreateAsync(ServiceSpecs.Idle("web", 2));
         var before = await daemon.Api.WaitRunningAsync("web", 2);
         await daemon.Kill9Async();
         Programs.Kill(before[0].Pid);
@@ -70,9 +78,9 @@ internal sealed class DaemonLifeTests
     [Test]
     public async Task Termination_ends_the_daemon_cleanly_and_in_time_while_tasks_and_watchers_go_on()
     {
-        await using var daemon = await DaemonProcess.StartAsync();
+        var daemon = await _daemon.GetAsync();
         await daemon.InitAsync();
-        await daemon.Api.CreateAsync(ServiceSpecs.Web("web", 2));
+        await daemon.Api.CreateAsync(ServiceSpecs.Idle("web", 2));
         var before = await daemon.Api.WaitRunningAsync("web", 2);
         var followed = daemon.Api.GetAsync("/services/web/logs?stdout=1&follow=1"); // an open stream holds nothing up
         var clock = Stopwatch.StartNew();
@@ -94,7 +102,7 @@ internal sealed class DaemonLifeTests
         await using var daemon = await DaemonProcess.StartAsync();
         var fresh = daemon.StateFiles();
         await daemon.InitAsync();
-        await daemon.Api.CreateAsync(ServiceSpecs.Web("web", 3));
+        await daemon.Api.CreateAsync(ServiceSpecs.Idle("web", 3));
         await daemon.Api.WaitRunningAsync("web", 3);
         var refused = await daemon.Api.PostAsync("/swarm/leave", null);
         Assert.That(refused.Status, Is.EqualTo(503));

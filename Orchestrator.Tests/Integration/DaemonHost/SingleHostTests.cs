@@ -8,21 +8,23 @@ namespace Orchestrator.Tests.Integration.DaemonHost;
 internal sealed class SingleHostTests(ClientKind client)
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10) };
+    private readonly ReusedDaemon _reused = new();
+#pragma warning disable NUnit1032 // the reused daemon owns it
     private DaemonProcess _daemon = null!;
+#pragma warning restore NUnit1032
 
     [SetUp]
     public async Task StartAsync()
     {
         Clients.Require(client);
-        _daemon = await DaemonProcess.StartAsync();
+        _daemon = await _reused.GetAsync();
     }
 
     [TearDown]
-    public async Task EndAsync()
-    {
-        if (_daemon is not null)
-            await _daemon.DisposeAsync();
-    }
+    public Task ResetAsync() => _reused.ResetAsync();
+
+    [OneTimeTearDown]
+    public async Task EndAsync() => await _reused.DisposeAsync();
 
     [Test]
     public async Task A_service_lives_its_whole_life()

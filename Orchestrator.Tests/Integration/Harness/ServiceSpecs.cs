@@ -29,6 +29,9 @@ internal static class ServiceSpecs
         return service;
     }
 
+    /// <summary>Tasks that only run. They start much faster than the sample server of a managed build.</summary>
+    public static JsonObject Idle(string name, int replicas) => Service(name, replicas, "sleep", "6000");
+
     /// <summary>A shell script that is not started again.</summary>
     public static JsonObject Script(string name, string script, int replicas = 1)
     {

@@ -16,7 +16,7 @@ public sealed class ApiClientRuleTests
         const string transport = @"\b(ApiQuery|ApiBody|WireJson|JsonTypeInfo|\w+Json\.Wire)\b"
             + @"|[Aa]pi\s*\.(Get|GetDocument|Post|Delete|Stream|Download|Upload)Async\b";
         var users = Cli.Where(file => !file.IsIn("Client/Transport", "Client/Rendering"))
-            .SelectMany(file => file.Root.DescendantNodes().OfType<TypeDeclarationSyntax>())
+            .SelectMany(file => file.Nodes.OfType<TypeDeclarationSyntax>())
             .Where(type => Regex.IsMatch(type.ToString(), transport)).Select(type => type.Identifier.Text);
         Assert.That(users, Is.Not.Empty.And.All.EndsWith("Client"));
     }

@@ -62,7 +62,7 @@ public sealed class ArchitectureTests
     {
         var folders = SourceTree.Product.SelectMany(file => file.Folder.Split('/')).ToHashSet();
         var offences = SourceTree.Product
-            .SelectMany(file => file.Root.DescendantNodes().OfType<BaseTypeDeclarationSyntax>())
+            .SelectMany(file => file.Nodes.OfType<BaseTypeDeclarationSyntax>())
             .Select(type => type.Identifier.Text)
             .Where(folders.Contains);
         Assert.That(offences, Is.Empty);
@@ -91,7 +91,7 @@ public sealed class ArchitectureTests
         // The store's watch and proposals connect the pure code to the loops.
         var offences = FilesIn(folder)
             .Where(file => !file.IsIn("Control/Store/StateStore.cs", "Control/Store/TransactionProposals.cs"))
-            .SelectMany(file => file.Root.DescendantNodes().OfType<SimpleNameSyntax>()
+            .SelectMany(file => file.Nodes.OfType<SimpleNameSyntax>()
                 .Where(name => impure.Contains(name.Identifier.Text) && IsType(name))
                 .Select(name => $"{file.Path}: {name}"));
         Assert.That(offences, Is.Empty);
@@ -118,7 +118,7 @@ public sealed class ArchitectureTests
     };
 
     /// <summary>Using directives and qualified names.</summary>
-    private static IEnumerable<string> UsesOf(SourceFile file) => file.Root.DescendantNodes()
+    private static IEnumerable<string> UsesOf(SourceFile file) => file.Nodes
         .Where(node => node is QualifiedNameSyntax or MemberAccessExpressionSyntax
             && node.Parent is not (QualifiedNameSyntax or MemberAccessExpressionSyntax or BaseNamespaceDeclarationSyntax)
             && node.GetFirstToken().Text == "Orchestrator")

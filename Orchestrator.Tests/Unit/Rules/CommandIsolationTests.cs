@@ -26,7 +26,7 @@ public sealed class CommandIsolationTests
     {
         var restricted = new Regex($@"^(System\.[\w.]*\b)?({names})$");
         var users = SourceTree.Product.Where(file => file.IsIn("Client"))
-            .SelectMany(file => file.Root.DescendantNodes().Select(NameOf).Where(name => restricted.IsMatch(name))
+            .SelectMany(file => file.Nodes.Select(NameOf).Where(name => restricted.IsMatch(name))
                 .Select(name => $"{Path.GetFileNameWithoutExtension(file.Path)}: {name}"))
             .ToList();
         Assert.That(users, Is.Not.Empty.And.All.Match($"^({owners}): "));

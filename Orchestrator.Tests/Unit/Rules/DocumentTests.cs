@@ -17,7 +17,7 @@ public sealed class DocumentTests
     private static readonly Lazy<HashSet<string>> Methods = Declared<MethodDeclarationSyntax>(method => method.Identifier.Text);
 
     private static Lazy<HashSet<string>> Declared<T>(Func<T, string> name) =>
-        new(() => [.. SourceTree.All.SelectMany(file => file.Root.DescendantNodes().OfType<T>()).Select(name)]);
+        new(() => [.. SourceTree.All.SelectMany(file => file.Nodes.OfType<T>()).Select(name)]);
 
     private static IEnumerable<string> Documents =>
         Directory.EnumerateFiles(Path.Combine(SourceTree.RootDirectory, "docs"), "*.md", SearchOption.AllDirectories)

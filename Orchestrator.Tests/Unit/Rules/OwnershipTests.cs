@@ -27,7 +27,7 @@ public sealed class OwnershipTests
     [Test]
     public void Console_files_environment_processes_and_chance_are_used_by_their_owners_only()
     {
-        var offences = SourceTree.Product.SelectMany(file => file.Root.DescendantNodes()
+        var offences = SourceTree.Product.SelectMany(file => file.Nodes
             .OfType<MemberAccessExpressionSyntax>()
             .Select(access => access.Expression)
             .OfType<IdentifierNameSyntax>()
@@ -39,7 +39,7 @@ public sealed class OwnershipTests
     [Test]
     public void Exceptions_of_every_kind_are_caught_only_at_the_top_of_a_loop_or_with_a_filter()
     {
-        var offences = SourceTree.Product.SelectMany(file => file.Root.DescendantNodes().OfType<CatchClauseSyntax>()
+        var offences = SourceTree.Product.SelectMany(file => file.Nodes.OfType<CatchClauseSyntax>()
             .Where(clause => clause.Declaration is { Type: IdentifierNameSyntax { Identifier.Text: "Exception" } }
                 && clause.Filter is null && !Rethrows(clause) && !IsTopOfALoop(file, clause))
             .Select(clause => $"{file.Path}: {clause.Parent!.Parent!.Parent!.ToString().Split('\n')[0]}"));

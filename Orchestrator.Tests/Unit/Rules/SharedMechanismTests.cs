@@ -16,7 +16,7 @@ public sealed class SharedMechanismTests
     [Test]
     public void Only_CertificateSigning_signs_certificates()
     {
-        var signers = SourceTree.Product.Where(file => file.Root.DescendantNodes().OfType<IdentifierNameSyntax>()
+        var signers = SourceTree.Product.Where(file => file.Nodes.OfType<IdentifierNameSyntax>()
             .Any(name => name.Identifier.Text is "CreateSelfSigned" or "X509SignatureGenerator"));
         Assert.That(signers.Select(file => Path.GetFileName(file.Path)), Is.EqualTo(new[] { "CertificateSigning.cs" }));
     }

@@ -14,6 +14,9 @@ internal sealed record SourceFile(string Path, string Text, CompilationUnitSynta
 
     public string[] Lines => Text.Split('\n');
 
+    /// <summary>Kept, because walking the trees again for each rule takes seconds.</summary>
+    public SyntaxNode[] Nodes { get; } = [.. Root.DescendantNodes()];
+
     /// <param name="paths">files or folders below <c>Orchestrator</c>, such as <c>Control/Store</c></param>
     public bool IsIn(params string[] paths) =>
         paths.Any(path => $"{Path}/".StartsWith($"Orchestrator/{path}/", StringComparison.Ordinal));
@@ -22,6 +25,8 @@ internal sealed record SourceFile(string Path, string Text, CompilationUnitSynta
 /// <summary>The repository's own sources, for the tests that keep its rules.</summary>
 internal static class SourceTree
 {
+    private static readonly CSharpParseOptions WithoutDocumentation = new(documentationMode: DocumentationMode.None);
+
     // Lazy, because parsing takes seconds and test discovery needs only the root directory.
     private static readonly Lazy<ImmutableArray<SourceFile>> ProductFiles = new(() => [.. Read("Orchestrator").Where(file => !file.IsIn("Generator"))]);
     private static readonly Lazy<ImmutableArray<SourceFile>> TestFiles = new(() => Read("Orchestrator.Tests"));
@@ -46,7 +51,7 @@ internal static class SourceTree
     private static SourceFile Parse(string path)
     {
         var text = File.ReadAllText(Path.Combine(RootDirectory, path));
-        return new SourceFile(path, text, CSharpSyntaxTree.ParseText(text).GetCompilationUnitRoot());
+        return new SourceFile(path, text, CSharpSyntaxTree.ParseText(text, WithoutDocumentation).GetCompilationUnitRoot());
     }
 
     private static string FindRoot([CallerFilePath] string thisFile = "")

@@ -24,7 +24,7 @@ public sealed class TidyTests
     [Test]
     public void Constructors_take_few_parameters()
     {
-        var offences = SourceTree.Product.SelectMany(file => file.Root.DescendantNodes()
+        var offences = SourceTree.Product.SelectMany(file => file.Nodes
             .Where(node => ParametersOf(node) is { } parameters && parameters.Parameters.Count > MostConstructorParameters)
             .Where(node => node is not RecordDeclarationSyntax)
             .Select(node => $"{file.Path}: {node.ToString().Split('\n')[0]}"));
@@ -52,7 +52,7 @@ public sealed class TidyTests
     public void Partial_is_for_source_generators_only()
     {
         string[] generators = ["LoggerMessage", "GeneratedRegex", "JsonSerializable", "LibraryImport", "JsonSourceGenerationOptions"];
-        var offences = SourceTree.All.SelectMany(file => file.Root.DescendantNodes().OfType<TypeDeclarationSyntax>()
+        var offences = SourceTree.All.SelectMany(file => file.Nodes.OfType<TypeDeclarationSyntax>()
             .Where(type => type.Modifiers.Any(SyntaxKind.PartialKeyword))
             .Where(type => !type.DescendantNodesAndSelf().OfType<AttributeSyntax>()
                 .Any(attribute => generators.Contains(attribute.Name.ToString())))
