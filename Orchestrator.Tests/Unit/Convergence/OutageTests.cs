@@ -82,6 +82,33 @@ public sealed class OutageTests
     }
 
     [Test]
+    public async Task A_wait_with_its_own_limit_keeps_its_exit_code_during_a_long_outage()
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        daemon.Fault = _ => daemon.Seen.SkipLast(1).Any(request => request.Method == "POST") ? Refusal(503, "unavailable") : null;
+        var outcome = await RunAsync(daemon, "ca --rotate", new());
+        Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.NotConverged), outcome.Error);
+    }
+
+    [Test]
+    public async Task A_live_display_continues_after_a_restart()
+    {
+        using var interrupt = new CancellationTokenSource();
+        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/usage", "{}");
+        daemon.Fault = index =>
+        {
+            if (index == 10 + (2 * Restart.Length))
+                interrupt.Cancel();
+            return Restart.ElementAtOrDefault(index - 10);
+        };
+        var outcome = await CliRun.RunAsync(
+            context => context with { Clock = new SkippingClock(), OutIsTerminal = true, Variable = name => name == "TERM" ? "xterm" : null },
+            ["-H", daemon.Address, "top", "tasks"], [], interrupt.Token);
+        Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Interrupted), outcome.Error);
+        Assert.That(outcome.Out.Split("Waiting for the managers").Skip(1).Last(), Does.Contain("TASK"));
+    }
+
+    [Test]
     public async Task Outages_count_neither_together_nor_against_the_time_that_a_plugin_has_to_start()
     {
         await using var daemon = await FakeDaemon.StartAsync();

@@ -288,6 +288,15 @@ public sealed class ApplyTests
     }
 
     [Test]
+    public async Task The_removal_of_a_namespace_waits_through_an_election()
+    {
+        await cluster.OkAsync("apply -f -", Object("Namespace", "blue"));
+        cluster.Host.Proposer.Meanwhile = () => throw new ProposalException(ProposalFailure.NoLeader, "no leader");
+        await cluster.OkAsync("delete namespace blue");
+        Assert.That(cluster.State.All(StoredKinds.Namespaces).Count, Is.Zero);
+    }
+
+    [Test]
     public async Task Objects_of_stacks_and_plain_services_are_deleted_only_by_their_own_names()
     {
         await cluster.OkAsync("stack deploy -d -c - shop", Deployment("web"));

@@ -18,7 +18,7 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
     /// <summary>If set, the interval doubles until it reaches this.</summary>
     public TimeSpan? MaxInterval { get; init; }
 
-    /// <summary>Ends the wait between two polls, so that no request is cancelled.</summary>
+    /// <summary>Ends the wait between two polls, so that no request is cancelled. Replaces the outage limit.</summary>
     public TimeSpan? Limit { get; init; }
 
     /// <summary>The duration of the wait without its outages, in which no progress can be expected.</summary>
@@ -43,7 +43,7 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
             catch (CliException e) when (e.IsTransient)
             {
                 outageStart ??= pollStart;
-                if (clock.GetElapsedTime(outageStart.Value) >= OutageLimit)
+                if (Limit is null && clock.GetElapsedTime(outageStart.Value) >= OutageLimit)
                     throw;
                 if (e.Message != reported)
                     report?.Invoke($"Waiting for the managers: {e.Message}");
@@ -55,6 +55,19 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
             if (outageStart is null)
                 ObservedTime += clock.GetElapsedTime(pollStart);
         }
+    }
+
+    /// <summary>Repeats one request through an outage, for a command that paces its requests itself.</summary>
+    public static async Task<T> RetryAsync<T>(
+        TimeProvider clock, Action<string> report, Func<Task<T>> request, CancellationToken ct)
+    {
+        T result = default!;
+        await new Poller(clock, OutageInterval, report).UntilAsync(async () =>
+        {
+            result = await request();
+            return true;
+        }, ct);
+        return result;
     }
 
     /// <summary>Like <see cref="UntilAsync"/>, with a timeout that also cancels the poll in progress.</summary>

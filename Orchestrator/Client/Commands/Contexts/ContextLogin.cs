@@ -111,19 +111,24 @@ internal static class ContextLogin
         var start = await client.StartAsync(provider, redirectUri: null, ct);
         run.Error.WriteLine($"Open this URL on any device, and enter or confirm the code {start.UserCode}:");
         run.Error.WriteLine(start.Url);
-        for (var interval = TimeSpan.FromSeconds(start.IntervalSeconds); ;)
+        var interval = TimeSpan.FromSeconds(start.IntervalSeconds);
+        while (true)
+            if (await Poller.RetryAsync(run.Context.Clock, run.Error.WriteLine, RedeemAsync, ct) is { } result)
+                return result;
+
+        async Task<SignInResultDto?> RedeemAsync()
         {
             await Task.Delay(interval, run.Context.Clock, ct);
             try
             {
                 var result = await client.RedeemAsync(
                     provider, new SignInGrantDto { DeviceCode = start.DeviceCode }, ct);
-                if (!result.Pending)
-                    return result;
+                return result.Pending ? null : result;
             }
             catch (CliException e) when (e.Code == ErrorCodes.RateLimited)
             {
                 interval += Slowdown;
+                return null;
             }
         }
     }

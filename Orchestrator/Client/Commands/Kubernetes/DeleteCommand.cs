@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Specs;
+using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
@@ -142,16 +143,25 @@ internal static class DeleteCommand
         var run = targets.In(name);
         if (name != TargetNamespaces.Default)
             await CommonNetworks.RemoveUnusedAsync(run, TextWriter.Null, ct);
-        for (var attempt = 1; ; attempt++)
+        var attempts = 0;
+        var refusals = 0;
+        await new Poller(run.Context.Clock, RetryDelay, run.Error.WriteLine).UntilAsync(async () =>
+        {
             try
             {
+                attempts++;
                 await run.Api.RemoveNamespaceAsync(name, ct);
-                return;
+                return true;
             }
-            catch (CliException e) when (e.Code == ErrorCodes.InUse && attempt < NamespaceAttempts)
+            catch (CliException e) when (e.ExitCode == ExitCode.NotFound && attempts > 1)
             {
-                await Task.Delay(RetryDelay, run.Context.Clock, ct);
+                return true; // an earlier attempt has lost its response
             }
+            catch (CliException e) when (e.Code == ErrorCodes.InUse && ++refusals < NamespaceAttempts)
+            {
+                return false;
+            }
+        }, ct);
     }
 
     /// <param name="Found">those of the names that exist</param>

@@ -3,6 +3,7 @@ using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Commands.Traffic;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Usage;
 
@@ -62,11 +63,11 @@ internal static class TopCommand
         var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
         var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(run, ct) : NamespaceView.Only(run));
         var before = subject == Requests ? null : await usage.ReadAsync(ct);
-        while (true)
+        for (var isShown = false; ; isShown = true)
         {
             var pause = Task.Delay(Pause, run.Context.Clock, ct);
-            var traffic = subject == Requests ? await usage.ReadTrafficAsync(ct)
-                : subject == Services ? await TrafficOrNoneAsync(usage, ct)
+            var traffic = subject == Requests ? await ReadAsync(() => usage.ReadTrafficAsync(ct))
+                : subject == Services ? await ReadAsync(() => TrafficOrNoneAsync(usage, ct))
                 : new TrafficDto();
             await pause;
             using var text = new StringWriter { NewLine = "\n" };
@@ -74,7 +75,7 @@ internal static class TopCommand
                 WriteCallers(text, traffic, run.Text("--format"));
             else
             {
-                var now = await usage.ReadAsync(ct);
+                var now = await ReadAsync(() => usage.ReadAsync(ct));
                 var rows = RowsOf(subject, subject == Containers
                     ? new UseRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, only))
                     : new UseRows(before, now));
@@ -89,6 +90,10 @@ internal static class TopCommand
                 return ExitCode.Ok;
             }
             printer.Show(Lines(run, text.ToString()));
+
+            Task<T> ReadAsync<T>(Func<Task<T>> read) => isShown
+                ? Poller.RetryAsync(run.Context.Clock, line => printer.Show(Lines(run, line)), read, ct)
+                : read();
         }
     }
 
