@@ -19,6 +19,7 @@ public sealed record SecretDriversDto
 
 [JsonSerializable(typeof(AdmissionReviewDto))]
 [JsonSerializable(typeof(SecretDriversDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class ExtensionJson : JsonSerializerContext
 {
     public static ExtensionJson Wire { get; } = new(WireJson.CopyOptions());

@@ -8,6 +8,7 @@ namespace Orchestrator.Contracts;
 /// unknown members ignored, names read without regard to case.
 /// </summary>
 [JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata, // with converters, generated writers are never called
     PropertyNameCaseInsensitive = true,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true,

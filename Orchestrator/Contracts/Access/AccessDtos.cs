@@ -250,6 +250,7 @@ public sealed record AuditResultDto
 [JsonSerializable(typeof(IReadOnlyList<NamespaceDto>))]
 [JsonSerializable(typeof(AccessSettingsDto))]
 [JsonSerializable(typeof(AuditResultDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class AccessJson : JsonSerializerContext
 {
     public static AccessJson Wire { get; } = new(WireJson.CopyOptions());

@@ -188,6 +188,7 @@ public sealed record BackupResponseDto
 [JsonSerializable(typeof(SnapshotQueryDto))]
 [JsonSerializable(typeof(VolumeRestoreDto))]
 [JsonSerializable(typeof(BackupResponseDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class VolumeBackupJson : JsonSerializerContext
 {
     public static VolumeBackupJson Wire { get; } = new(WireJson.CopyOptions());

@@ -70,6 +70,7 @@ public sealed record AcmeSettingsDto
 [JsonSerializable(typeof(IReadOnlyList<CertificateDto>))]
 [JsonSerializable(typeof(InternalCaDto))]
 [JsonSerializable(typeof(AcmeSettingsDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class CertificateJson : JsonSerializerContext
 {
     public static CertificateJson Wire { get; } = new(WireJson.CopyOptions());

@@ -64,6 +64,7 @@ public sealed record GatewaySettingsDto
 
 [JsonSerializable(typeof(IReadOnlyList<RouteDto>))]
 [JsonSerializable(typeof(GatewaySettingsDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class RouteJson : JsonSerializerContext
 {
     public static RouteJson Wire { get; } = new(WireJson.CopyOptions());

@@ -74,6 +74,7 @@ public sealed record NodeImageResultDto
 [JsonSerializable(typeof(ImagePushPlanDto))]
 [JsonSerializable(typeof(NodeImageResultDto))]
 [JsonSerializable(typeof(IReadOnlyList<NodeImageResultDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class ClusterImageJson : JsonSerializerContext
 {
     public static ClusterImageJson Wire { get; } = new(WireJson.CopyOptions());

@@ -13,6 +13,7 @@ public sealed record FeaturesDto
 }
 
 [JsonSerializable(typeof(FeaturesDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class FeatureJson : JsonSerializerContext
 {
     public static FeatureJson Wire { get; } = new(WireJson.CopyOptions());

@@ -122,6 +122,7 @@ public sealed record SignInResultDto
 [JsonSerializable(typeof(SignInStartDto))]
 [JsonSerializable(typeof(SignInGrantDto))]
 [JsonSerializable(typeof(SignInResultDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class OidcJson : JsonSerializerContext
 {
     public static OidcJson Wire { get; } = new(WireJson.CopyOptions());

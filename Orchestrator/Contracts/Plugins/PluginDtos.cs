@@ -105,6 +105,7 @@ public sealed record PluginUpdateResponseDto
 [JsonSerializable(typeof(IReadOnlyList<ClusterPluginDto>))]
 [JsonSerializable(typeof(PluginUpdateDto))]
 [JsonSerializable(typeof(PluginUpdateResponseDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class PluginJson : JsonSerializerContext
 {
     public static PluginJson Wire { get; } = new(WireJson.CopyOptions());

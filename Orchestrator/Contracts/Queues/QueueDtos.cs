@@ -69,6 +69,7 @@ public sealed record QueueResourceDto
 
 [JsonSerializable(typeof(QueueDto))]
 [JsonSerializable(typeof(IReadOnlyList<QueueDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class QueueJson : JsonSerializerContext
 {
     public static QueueJson Wire { get; } = new(WireJson.CopyOptions());

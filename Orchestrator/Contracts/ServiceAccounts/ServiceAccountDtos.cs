@@ -30,6 +30,7 @@ public sealed record ServiceAccountDto
 [JsonSerializable(typeof(ServiceAccountRequestDto))]
 [JsonSerializable(typeof(ServiceAccountDto))]
 [JsonSerializable(typeof(IReadOnlyList<ServiceAccountDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class ServiceAccountJson : JsonSerializerContext
 {
     public static ServiceAccountJson Wire { get; } = new(WireJson.CopyOptions());

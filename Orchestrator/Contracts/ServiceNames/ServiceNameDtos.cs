@@ -80,6 +80,7 @@ public sealed record ServiceNameDto
 [JsonSerializable(typeof(ServiceNameSpecDto))]
 [JsonSerializable(typeof(ServiceNameDto))]
 [JsonSerializable(typeof(IReadOnlyList<ServiceNameDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class ServiceNameJson : JsonSerializerContext
 {
     public static ServiceNameJson Wire { get; } = new(WireJson.CopyOptions());

@@ -66,6 +66,7 @@ public sealed record PortForwardRequestDto
 [JsonSerializable(typeof(DownloadRequestDto))]
 [JsonSerializable(typeof(UploadRequestDto))]
 [JsonSerializable(typeof(PortForwardRequestDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class TaskAccessJson : JsonSerializerContext
 {
     /// <summary>The WebSocket subprotocol.</summary>

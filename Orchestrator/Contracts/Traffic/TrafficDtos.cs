@@ -106,6 +106,7 @@ public sealed record AccessLogLineDto
 
 [JsonSerializable(typeof(TrafficDto))]
 [JsonSerializable(typeof(AccessLogLineDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class TrafficJson : JsonSerializerContext
 {
     public static TrafficJson Wire { get; } = new(WireJson.CopyOptions());

@@ -104,6 +104,7 @@ public sealed record TaskSizingDto
 [JsonSerializable(typeof(UsageHistoryDto))]
 [JsonSerializable(typeof(RecommendationDto))]
 [JsonSerializable(typeof(IReadOnlyList<RecommendationDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class UsageHistoryJson : JsonSerializerContext
 {
     public static UsageHistoryJson Wire { get; } = new(WireJson.CopyOptions());

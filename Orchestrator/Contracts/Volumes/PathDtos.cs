@@ -51,6 +51,7 @@ public sealed record BoundPathDto
 
 [JsonSerializable(typeof(PathBindRequestDto))]
 [JsonSerializable(typeof(BoundPathsDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class PathJson : JsonSerializerContext
 {
     public static PathJson Wire { get; } = new(WireJson.CopyOptions());

@@ -127,6 +127,7 @@ public sealed record VolumeCopyDto
 [JsonSerializable(typeof(NodeVolumeMovesDto))]
 [JsonSerializable(typeof(VolumeMoveDto))]
 [JsonSerializable(typeof(IReadOnlyList<ClusterVolumeDto>))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 public sealed partial class VolumeJson : JsonSerializerContext
 {
     public static VolumeJson Wire { get; } = new(WireJson.CopyOptions());
