@@ -66,8 +66,8 @@ public sealed class OutageTests
     }
 
     [TestCase("service wait job", 503, ExitCode.Unreachable, 300)]
-    [TestCase("service wait --timeout 20s job", 503, ExitCode.NotConverged, 20)]
-    [TestCase("rollout status --timeout 20s deployment/shop_web", 503, ExitCode.NotConverged, 20)]
+    [TestCase("service wait --timeout 20s job", 503, ExitCode.Unreachable, 20)]
+    [TestCase("rollout status --timeout 20s deployment/shop_web", 503, ExitCode.Unreachable, 20)]
     [TestCase("service wait job", 401, ExitCode.Unreachable, 0)]
     [TestCase("volume move data n1", 403, ExitCode.Unreachable, 0)]
     [TestCase("volume move data n1", 404, ExitCode.NotFound, 0)]
@@ -79,6 +79,16 @@ public sealed class OutageTests
         var outcome = await RunAsync(daemon, line, clock);
         Assert.That((outcome.ExitCode, (int)clock.Elapsed.TotalSeconds), Is.EqualTo((exitCode, seconds)), outcome.Error);
         Assert.That(outcome.Error.Split('\n').Count(text => text.Contains("lasting")), Is.InRange(1, 2));
+    }
+
+    [Test]
+    public async Task A_wait_ends_when_the_host_is_no_longer_a_manager([Values("not_in_cluster", "not_manager")] string code)
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        daemon.Fault = index => index > 0 ? Refusal(503, code) : null;
+        var clock = new SkippingClock();
+        var outcome = await RunAsync(daemon, "service wait job", clock);
+        Assert.That((outcome.ExitCode, clock.Elapsed), Is.EqualTo((ExitCode.Unreachable, TimeSpan.Zero)), outcome.Error);
     }
 
     [Test]

@@ -17,11 +17,13 @@ internal static class ApiErrors
             ? text
             : $"the daemon returned status {(int)status} without an error message";
         var code = error?.Code ?? LegacyErrors.CodeOf((int)status, message);
+        // The TLS listener of a manager that is starting also responds with NotManager.
+        var hasLeft = code == ErrorCodes.NotInCluster || (code == ErrorCodes.NotManager && target is null);
         return new CliException(ExitCodeOf(status, code), message, where, RemoteHintOf(code, target) ?? HintOf(code))
         {
             Status = (int)status,
             Code = code,
-            IsTransient = (int)status is 429 or (>= 500 and not 501),
+            IsTransient = !hasLeft && (int)status is 429 or (>= 500 and not 501),
             ConflictsWith = error?.Code is null ? LegacyErrors.PossibleNames(message) : error.ConflictsWith ?? [],
         };
     }

@@ -15,6 +15,9 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
 
     private readonly long _start = clock.GetTimestamp();
 
+    /// <summary>Null unless the last poll failed.</summary>
+    private CliException? _outage;
+
     /// <summary>If set, the interval doubles until it reaches this.</summary>
     public TimeSpan? MaxInterval { get; init; }
 
@@ -30,7 +33,6 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
     {
         var intervals = new Backoff(interval, MaxInterval ?? interval);
         long? outageStart = null;
-        string? reported = null;
         for (var polls = 1; ; polls++)
         {
             var pollStart = clock.GetTimestamp();
@@ -38,16 +40,16 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
             {
                 if (await poll())
                     return true;
-                (outageStart, reported) = (null, null);
+                (outageStart, _outage) = (null, null);
             }
             catch (CliException e) when (e.IsTransient)
             {
                 outageStart ??= pollStart;
                 if (Limit is null && clock.GetElapsedTime(outageStart.Value) >= OutageLimit)
                     throw;
-                if (e.Message != reported)
+                if (e.Message != _outage?.Message)
                     report?.Invoke($"Waiting for the managers: {e.Message}");
-                reported = e.Message;
+                _outage = e;
             }
             if (clock.GetElapsedTime(_start) >= Limit)
                 return false;
@@ -73,6 +75,7 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
     /// <summary>Like <see cref="UntilAsync"/>, with a timeout that also cancels the poll in progress.</summary>
     /// <param name="timeout">null: none</param>
     /// <returns>false on timeout</returns>
+    /// <exception cref="CliException">the timeout expired during an outage, so the outcome is unknown</exception>
     public async Task<bool> WithinAsync(
         TimeSpan? timeout, Func<CancellationToken, Task<bool>> poll, CancellationToken ct)
     {
@@ -83,7 +86,7 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return false;
+            return _outage is null ? false : throw _outage;
         }
     }
 }
