@@ -1,6 +1,5 @@
 using System.Net;
 using System.Security.Cryptography;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Control;
 using Orchestrator.Control.Autoscaling;
 using Orchestrator.Control.Networks;

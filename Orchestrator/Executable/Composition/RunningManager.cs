@@ -1,6 +1,5 @@
 using System.Net;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Security;

@@ -1,5 +1,4 @@
 using System.Net;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Plugins;
 using Orchestrator.Core.Security;

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Plugins;
 using Orchestrator.NodeAgent.Runtime;
