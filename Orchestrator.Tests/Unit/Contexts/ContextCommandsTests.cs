@@ -37,8 +37,10 @@ internal sealed class ContextCommandsTests
         Assert.That(await home.SucceedAsync("context", "inspect", "-f", "{{.Namespace}}", "prod"), Is.EqualTo("blue"));
         await home.SucceedAsync("context", "update", "prod", "--namespace", "");
         Assert.That(await home.SucceedAsync("context", "inspect", "-f", "{{.Namespace}}", "prod"), Is.Empty);
-        foreach (var line in "leave --force|rotate-key|unlock|node demote self".Split('|'))
+        foreach (var line in "leave --force|swarm leave --force|rotate-key|unlock|node demote self".Split('|'))
             Assert.That((await home.RunAsync(["--context", "prod", .. line.Split(' ')])).Error, Does.Contain("acts on one host"), line);
+        var restore = await home.RunAsync("--context", "prod", "volume", "restore", "data");
+        Assert.That(restore.ExitCode, Is.EqualTo(ExitCode.Unreachable), restore.Error);
     }
 
     [TestCase(true, "swarmnet --context prod -H tcp://m3:2376 leave --force")]

@@ -102,8 +102,7 @@ public static class CliApplication
         {
             using var invocation = new Invocation(command, parsed, own, globals);
             if (needsDaemon && invocation.Address.Target is { Hosts: [var first, _, ..] }
-                && (words[^1] is "init" or "join" or "leave" or "restore" or "log-level" or "rotate-key" or "unlock"
-                    || (words[0] == "node" && invocation.Arguments.Contains("self"))))
+                && (command.ActsOnOneHost || (words[0] == "node" && invocation.Arguments.Contains("self"))))
                 throw CliException.Usage(
                     $"\"swarmnet {command.Path}\" acts on one host, but several managers are selected", null,
                     $"Use --context default for this host, or name a manager: --context NAME --host tcp://{first}");

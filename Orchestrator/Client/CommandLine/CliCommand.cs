@@ -21,6 +21,14 @@ internal sealed class CliCommand : Command
 
     public string Path { get; }
 
+    /// <summary>The command makes the selected host a member of a cluster, or ends its membership.</summary>
+    public bool ChangesMembership => ShortPath is "init" or "join" or "leave" or "restore";
+
+    public bool ActsOnOneHost => ChangesMembership || ShortPath is "log-level" or "rotate-key" or "unlock";
+
+    /// <summary>The group <c>swarm</c> only has aliases of top-level commands.</summary>
+    private string ShortPath => Path.StartsWith("swarm ", StringComparison.Ordinal) ? Name : Path;
+
     public Func<Invocation, CancellationToken, Task<int>> Run { get; }
 
     /// <summary>Command lines that help shows first.</summary>

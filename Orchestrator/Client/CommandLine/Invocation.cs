@@ -37,7 +37,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
             var isHostImplied = globals.Context is null && globals.Host == context.Variable(ApiAddress.Variable);
             // The variable may have been set for this command only.
             var space = globals.Namespace ?? context.Variable(GlobalOptions.NamespaceVariable);
-            return new(isHostImplied ? "" : globals.HintFlags, command.Name is "init" or "join" or "leave" or "restore")
+            return new(isHostImplied ? "" : globals.HintFlags, command.ChangesMembership)
             {
                 Namespace = string.IsNullOrEmpty(space) ? null : space,
             };
