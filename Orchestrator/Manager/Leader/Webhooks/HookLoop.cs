@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>
-/// Tells addresses outside what happens in the cluster, as long as this manager leads. No hook waits for another.
+/// Delivers cluster events to webhooks while this manager is the leader. No webhook waits for another.
 /// </summary>
 internal sealed class HookLoop(HookContext context)
 {
