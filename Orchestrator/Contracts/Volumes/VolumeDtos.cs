@@ -121,6 +121,9 @@ public sealed record VolumeCopyDto
 
     /// <summary>What to do if the copy is current, but missing or on a node that is down or removed.</summary>
     public string? Advice { get; set; }
+
+    /// <summary>Set if the node is too old to keep <c>docker run -v</c> from mounting a stale copy.</summary>
+    public string? OlderNodeWarning { get; set; }
 }
 
 [JsonSerializable(typeof(ClusterVolumeDto))]

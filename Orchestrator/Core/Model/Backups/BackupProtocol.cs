@@ -50,6 +50,12 @@ public sealed record ResticStreamRequest : StreamRequest
 
     /// <summary>Ids of the snapshots to prune. Needs <see cref="AgentAbilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
+
+    /// <summary>The volume was emptied if all its files were created after this time. Null for no check.</summary>
+    [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
+
+    /// <summary>The database was emptied if its dump is smaller.</summary>
+    [Key(13)] public long MinDumpBytes { get; init; }
 }
 
 public enum ResticOperation
@@ -147,6 +153,9 @@ public sealed record ResticResult
 
     /// <summary>The repository is a folder on a network file system, so it outlives the node.</summary>
     [Key(8)] public bool IsOnNetworkStorage { get; init; }
+
+    /// <summary>The error is that the data was emptied in place. No snapshot was saved.</summary>
+    [Key(9)] public bool IsEmptied { get; init; }
 }
 
 [MessagePackObject]

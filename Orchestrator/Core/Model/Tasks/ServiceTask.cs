@@ -13,6 +13,7 @@ public sealed record ServiceTask : IStoreObject
     // Packed: a manager holds up to a million tasks, and copies one at each change.
     private readonly string? _nodeId;
     private readonly string? _onlyNode;
+    private readonly string? _startsAfter;
     private readonly PackedTime _staysUntil;
     private readonly PackedTime _runningSince;
 
@@ -71,6 +72,16 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>Set while a backup, restore or move needs the task stopped. The task counts as unavailable.</summary>
     [Key(17)] public Suspension? Suspension { get; init; }
 
+    /// <summary>
+    /// The stopping predecessor on the same node. Once it has ended, the node may start this task although
+    /// <see cref="Desired"/> is still Ready. Never withdrawn, except by stopping the task.
+    /// </summary>
+    [Key(18)] public TaskId? StartsAfter
+    {
+        get => _startsAfter is null ? null : new TaskId(_startsAfter);
+        init => _startsAfter = value?.Value;
+    }
+
     public string Key => Id.Value;
 
     public string? UniqueName => null;
@@ -80,6 +91,9 @@ public sealed record ServiceTask : IStoreObject
 
     /// <summary>What the managers want of it once it may start: to go on, or to come to an end by itself.</summary>
     public TaskState Goal => Run == 0 ? TaskState.Running : TaskState.Complete;
+
+    /// <summary>Its node needs no further permission to start it, unless it was told to stop.</summary>
+    public bool IsReleased => Desired > TaskState.Ready || StartsAfter is not null;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 
