@@ -20,7 +20,7 @@ public sealed record HttpService
 
     [Key(5)] public bool LogsRequests { get; init; }
 
-    /// <summary>Null unless the service may scale to zero.</summary>
+    /// <summary>Null unless the service may scale to zero, or is interrupted.</summary>
     [Key(6)] public HoldPolicy? Hold { get; init; }
 }
 
@@ -37,6 +37,9 @@ public sealed record HoldPolicy
     [Key(0)] public TimeSpan Timeout { get; init; }
 
     [Key(1)] public int MaxRequests { get; init; }
+
+    /// <summary>A task is being replaced or suspended, so held requests may be waiting for it to stop.</summary>
+    [Key(2)] public bool IsInterrupted { get; init; }
 }
 
 [MessagePackObject]

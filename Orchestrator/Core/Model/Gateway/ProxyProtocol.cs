@@ -93,6 +93,9 @@ public sealed record ProxyTask
 
     /// <inheritdoc cref="RoutedTask.Revision"/>
     [Key(4)] public ulong Revision { get; init; }
+
+    /// <inheritdoc cref="RoutedTask.IsSuspended"/>
+    [Key(5)] public bool IsSuspended { get; init; }
 }
 
 [MessagePackObject]

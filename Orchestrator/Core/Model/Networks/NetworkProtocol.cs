@@ -247,6 +247,9 @@ public sealed record RoutedTask
     /// <summary>See <see cref="IdentityOptions.Subdomain"/>.</summary>
     [Key(14)] public string Subdomain { get; init; } = "";
 
+    /// <summary>It <see cref="Serves"/> only because its node may resume it while no manager is reachable.</summary>
+    [Key(15)] public bool IsSuspended { get; init; }
+
     /// <summary>An attached container.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);
 }

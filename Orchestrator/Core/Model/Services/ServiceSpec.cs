@@ -37,6 +37,12 @@ public sealed record ServiceSpec
     /// those of its revision and those of the current spec.
     /// </summary>
     [Key(9)] public HostRestrictions Restrictions { get; init; }
+
+    /// <summary>
+    /// Its <see cref="DefaultOrder"/> may be start-first. Managers set it when a service is created, so services stored
+    /// by earlier versions keep stop-first. Not part of the API.
+    /// </summary>
+    [Key(10)] public bool HasAutomaticOrder { get; init; }
 }
 
 /// <summary>What one task of the service is.</summary>

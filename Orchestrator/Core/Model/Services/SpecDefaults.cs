@@ -9,8 +9,8 @@ internal static class SpecDefaults
     public static ServiceSpec Insert(ServiceSpec spec) => spec with
     {
         Template = Insert(spec.Template),
-        Update = Insert(spec.Update),
-        Rollback = Insert(spec.Rollback),
+        Update = Insert(spec.Update, DefaultOrder.Of(spec)),
+        Rollback = Insert(spec.Rollback, DefaultOrder.Of(spec)),
         Endpoint = Insert(spec.Endpoint),
     };
 
@@ -37,10 +37,10 @@ internal static class SpecDefaults
         Window = policy?.Window,
     };
 
-    private static UpdatePolicy Insert(UpdatePolicy? policy) => (policy ?? new UpdatePolicy()) with
+    private static UpdatePolicy Insert(UpdatePolicy? policy, UpdateOrder order) => (policy ?? new UpdatePolicy()) with
     {
         FailureAction = policy?.FailureAction ?? FailureAction.Pause,
         Monitor = policy?.Monitor ?? Defaults.UpdateMonitor,
-        Order = policy?.Order ?? UpdateOrder.StopFirst,
+        Order = policy?.Order ?? order,
     };
 }

@@ -201,6 +201,12 @@ public sealed record Assignment
     /// <summary>When the node restarts the main container instead of ending the task; null for never.</summary>
     [Key(25)] public RestartPolicy? InPlaceRestart { get; init; }
 
+    /// <summary>
+    /// If not null, the task counts as running only after it has listened on its HTTP ports and been ready for this
+    /// long. Can change while the task starts.
+    /// </summary>
+    [Key(26)] public TimeSpan? Trial { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

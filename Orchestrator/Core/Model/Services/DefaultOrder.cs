@@ -1,0 +1,40 @@
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The order of updates and rollbacks that state none. It is derived from the spec and never stored.</summary>
+internal static class DefaultOrder
+{
+    public static UpdateOrder Of(ServiceSpec spec) =>
+        spec.HasAutomaticOrder && GatewayOptions.Domains.IsSet(spec) && AllowsTwoTasks(spec)
+            ? UpdateOrder.StartFirst
+            : UpdateOrder.StopFirst;
+
+    /// <summary>
+    /// Carries the stored default over to an update. A client that writes back the output of <c>inspect</c> has not
+    /// chosen start-first, which as a stated order would let two tasks write to a volume that is added later.
+    /// </summary>
+    public static ServiceSpec Inherit(ServiceSpec spec, ServiceSpec stored)
+    {
+        spec = spec with { HasAutomaticOrder = stored.HasAutomaticOrder };
+        if (Of(stored) != UpdateOrder.StartFirst || !Canonical.Same(spec, SpecDefaults.Insert(spec)))
+            return spec;
+        return spec with
+        {
+            Update = WithoutDefault(spec.Update!, stored.Update),
+            Rollback = WithoutDefault(spec.Rollback!, stored.Rollback),
+        };
+    }
+
+    private static UpdatePolicy WithoutDefault(UpdatePolicy policy, UpdatePolicy? stored) =>
+        stored?.Order is null && policy.Order == UpdateOrder.StartFirst ? policy with { Order = null } : policy;
+
+    private static bool AllowsTwoTasks(ServiceSpec spec) =>
+        !WritableMounts.NeedSingleWriter(spec.Template, order: null)
+        && !Exclusiveness.IsOnePerSlot(spec)
+        && !IdentityOptions.Ordered.Of(spec)
+        && ServiceOptions.VolumesFrom.Of(spec).IsEmpty
+        && ServiceOptions.Devices.Of(spec).IsEmpty
+        && !(spec.Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
+}
