@@ -62,7 +62,11 @@ find_binary() {
     command -v dotnet >/dev/null 2>&1 || fail "building requires the .NET 10 SDK, but dotnet was not found: install the SDK
 (https://dotnet.microsoft.com/download), or specify a binary that was built elsewhere"
     # The build cache stays in the clone, so that it is removed with it.
-    XDG_CACHE_HOME=$here/../artifacts/cache "$here/publish.sh" || fail "the build failed"
+    status=0
+    XDG_CACHE_HOME=$here/../artifacts/cache "$here/publish.sh" || status=$?
+    # After sudo, root's output would block the next build of the clone's owner.
+    chown -R --from=0 --reference="$here" "$here/../artifacts" "$here/../Orchestrator" 2>/dev/null || true
+    [ $status = 0 ] || fail "the build failed"
     binary_path=$here/../artifacts/swarmnet/swarmnet
 }
 

@@ -11,8 +11,8 @@ export DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0 DOTNET_gcServer=0 DOTNET_GCgen0s
 
 project=${1:?usage: build.sh PROJECT}
 stamp=Orchestrator/Executable/obj/restored-${project##*/} # cleaning the build output removes it too
-inputs=$({ pwd; cat global.json Directory.* Orchestrator*/*/*.csproj; find Orchestrator* -maxdepth 1 -type f \
-  -exec cat {} +; } | sha256sum)
+inputs=$({ echo "$PWD $EUID"; cat global.json Directory.* Orchestrator*/*/*.csproj; find Orchestrator* \
+  -maxdepth 1 -type f -exec cat {} +; } | sha256sum)
 options=()
 [[ ! -f $stamp || $(<"$stamp") != "$inputs" ]] || options+=(--no-restore)
 rm -f "$stamp" # a failed build may lack a package, so the next one restores
