@@ -140,6 +140,7 @@ public static class Formats
 
     internal static int OfTask(ServiceTask task) => task switch
     {
+        { StartsAfter: not null } => DataSafety,
         { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,
         { Status: { ImageVolumes.IsEmpty: false } or { IsRestarting: true } } => DataSafety,
         { Nomination: not null } => Usage,
@@ -154,6 +155,7 @@ public static class Formats
 
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
+        { HasAutomaticOrder: true } => DataSafety,
         _ when PodFeatures.FirstOf(spec.Template) is not null => Pods,
         { Namespace.Length: > 0 } => Teams,
         { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Teams,
