@@ -1,7 +1,7 @@
-using System.Runtime.CompilerServices;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
+using Orchestrator.Tests.Support.Harness;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
@@ -31,7 +31,7 @@ internal static class SourceTree
     private static readonly Lazy<ImmutableArray<SourceFile>> ProductFiles = new(() => [.. Read("Orchestrator").Where(file => !file.IsIn("Generator"))]);
     private static readonly Lazy<ImmutableArray<SourceFile>> TestFiles = new(() => Read("Orchestrator.Tests"));
 
-    public static string RootDirectory { get; } = FindRoot();
+    public static string RootDirectory => Programs.RepositoryRoot;
 
     public static ImmutableArray<SourceFile> Product => ProductFiles.Value;
 
@@ -52,13 +52,5 @@ internal static class SourceTree
     {
         var text = File.ReadAllText(Path.Combine(RootDirectory, path));
         return new SourceFile(path, text, CSharpSyntaxTree.ParseText(text, WithoutDocumentation).GetCompilationUnitRoot());
-    }
-
-    private static string FindRoot([CallerFilePath] string thisFile = "")
-    {
-        var directory = new DirectoryInfo(Path.GetDirectoryName(thisFile)!);
-        while (directory is not null && !File.Exists(Path.Combine(directory.FullName, "orchestrator.sln")))
-            directory = directory.Parent;
-        return directory?.FullName ?? throw new DirectoryNotFoundException("orchestrator.sln is not above the tests");
     }
 }

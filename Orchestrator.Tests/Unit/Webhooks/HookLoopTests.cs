@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Plugins;
 using Orchestrator.Core.Security;
@@ -216,8 +217,8 @@ public sealed class HookLoopTests
         public LeadingLoop(ApiHost host, TimeProvider clock, IPlugins plugins)
         {
             _sender = new HookSender(() => [], clock);
-            _loop = new HookLoop(new HookContext(host.Store, host.Proposer, _sender, clock) { Chance = new Chance(() => 0), Plugins = plugins })
-                .RunAsync(_end.Token);
+            var context = new HookContext(host.Store, host.Proposer, _sender, clock) { Chance = new Chance(() => 0), Plugins = plugins };
+            _loop = new HookLoop(context, NullLogger.Instance).RunAsync(_end.Token);
         }
 
         public async ValueTask DisposeAsync()

@@ -118,8 +118,8 @@ internal sealed class LeaderLoops
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);
         loops.Start("certificates", Certificates().RunAsync);
-        loops.Start("volume moves",
-            new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids).RunAsync);
+        loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids,
+            _context.Logging.For("Leader.Volumes.VolumeMoveLoop")).RunAsync);
         loops.Start("images", new ImageLoop(
             _store, _fenced, streams, _context.Time, _context.Logging.For("Leader.Images.ImageLoop")).RunAsync);
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
@@ -156,7 +156,7 @@ internal sealed class LeaderLoops
     {
         using var sender = new HookSender(ManagerAddresses, _context.Time);
         var context = new HookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
-        await new HookLoop(context).RunAsync(ct);
+        await new HookLoop(context, _context.Logging.For("Leader.Webhooks.HookLoop")).RunAsync(ct);
     }
 
     private IEnumerable<IPAddress> ManagerAddresses() => _node.Status.Membership.Members

@@ -1,4 +1,4 @@
-using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Images;
@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Leader.Volumes;
 /// other, so that two moves cannot both use up a service's budget of unavailable tasks.
 /// </summary>
 internal sealed class VolumeMoveLoop(
-    StateStore store, IProposer proposer, INodeStreams streams, TimeProvider clock, IdSource ids)
+    StateStore store, IProposer proposer, INodeStreams streams, TimeProvider clock, IdSource ids, ILogger logger)
 {
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
 
@@ -23,7 +23,7 @@ internal sealed class VolumeMoveLoop(
 
     private static readonly TableSet Inputs = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
 
-    private readonly WatchLoop _loop = new("moves", store, clock, NullLogger.Instance) { Debounce = IdleInterval };
+    private readonly WatchLoop _loop = new("moves", store, clock, logger) { Debounce = IdleInterval };
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
     private readonly Signal _stepEnded = new(clock);
     private Task _signalled = Task.CompletedTask;

@@ -1,4 +1,4 @@
-using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Leader.Webhooks;
 /// <summary>
 /// Delivers cluster events to webhooks while this manager is the leader. No webhook waits for another.
 /// </summary>
-internal sealed class HookLoop(HookContext context)
+internal sealed class HookLoop(HookContext context, ILogger logger)
 {
     private readonly SortedDictionary<string, HookLine> _lines = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Task> _turns = new(StringComparer.Ordinal);
@@ -16,7 +16,7 @@ internal sealed class HookLoop(HookContext context)
     {
         try
         {
-            await new WatchLoop("webhooks", context.Store, context.Time, NullLogger.Instance).RunAsync(StepAsync, ct);
+            await new WatchLoop("webhooks", context.Store, context.Time, logger).RunAsync(StepAsync, ct);
         }
         finally
         {
