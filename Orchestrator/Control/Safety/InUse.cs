@@ -66,15 +66,28 @@ internal sealed class InUse(StateSnapshot state)
 
     /// <summary>The images of the specs in use, and then those that only kept revisions name.</summary>
     public IEnumerable<UsedImage> Images() => Specs.SelectMany(use => ImagesOf(use.Spec, isForRollback: false))
-        .Concat(KeptSpecs([]).SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
+        .Concat(KeptSpecs().SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
 
     /// <summary>
-    /// Garbage collection spares what these name, so that every kept revision can be rolled back to. They include
-    /// the specs in use, whose revisions never expire.
+    /// Garbage collection spares these versions, so that every kept revision of a service or stack can be rolled back
+    /// to. They include those of the specs in use, whose revisions never expire.
     /// </summary>
     /// <param name="expiring">revisions that the same transaction deletes</param>
-    public IEnumerable<ServiceSpec> KeptSpecs(IEnumerable<ServiceRevision> expiring) => state.Revisions.Values
-        .ExceptBy(expiring.Select(revision => revision.Key), revision => revision.Key).Select(kept => kept.Spec);
+    public IEnumerable<FileId> KeptFiles(IEnumerable<IStoreObject> expiring)
+    {
+        var keys = expiring.Select(revision => revision.Key).ToHashSet(StringComparer.Ordinal);
+        var ofStacks = state.All(StoredKinds.StackRevisions).Values.Where(revision => !keys.Contains(revision.Key));
+        return state.Revisions.Values.Where(revision => !keys.Contains(revision.Key))
+            .SelectMany(revision => ServiceFiles.NamedBy(revision.Spec)).Select(file => file.Id)
+            .Concat(ofStacks.SelectMany(FilesOf));
+    }
+
+    /// <summary>The versions of secrets and configs that a rollback to this revision may need.</summary>
+    public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)
+        .Concat(revision.Services.SelectMany(service => ServiceFiles.NamedBy(service.Spec)).Select(file => file.Id));
+
+    private IEnumerable<ServiceSpec> KeptSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(
+        state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(one => one.Spec));
 
     private static IEnumerable<UsedImage> ImagesOf(ServiceSpec spec, bool isForRollback) =>
         spec.Template.AllImages().Select(image => new UsedImage

@@ -12,6 +12,9 @@ internal static class FileVersions
     /// <summary>Newest versions that stay for a rollback though no revision of a service names them.</summary>
     private const int Kept = 5;
 
+    public static TaskFile? Find(StateSnapshot state, FileId id) =>
+        (TaskFile?)state.Secrets.GetValueOrDefault(id.Value) ?? state.Configs.GetValueOrDefault(id.Value);
+
     /// <summary>All that have the name of this one, or have had it, newest first.</summary>
     public static IEnumerable<TaskFile> Of(StateSnapshot state, TaskFile file) =>
         (file is Secret ? state.Secrets.Values : (IEnumerable<TaskFile>)state.Configs.Values)
@@ -58,19 +61,25 @@ internal static class FileVersions
         ServiceFiles.With(spec, one => one with { Id = new FileId(one.Name) });
 
     /// <summary>Deletes of older versions to which only these revisions led.</summary>
-    public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> gone) => Unnamed(
+    public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> gone) =>
+        Expired(state, gone.SelectMany(revision => ServiceFiles.NamedBy(revision.Spec)).Select(one => one.Id), gone);
+
+    /// <param name="released">the versions that the deleted revisions name</param>
+    /// <param name="gone">revisions of services or stacks</param>
+    public static IEnumerable<Change> Expired(
+        StateSnapshot state, IEnumerable<FileId> released, IEnumerable<IStoreObject> gone) => Unnamed(
         state,
-        gone.SelectMany(revision => ServiceFiles.Of(state, revision.Spec)).Where(file => file.IsReplaced)
-            .DistinctBy(file => file.Id).Where(file => Of(state, file).Skip(Kept).Any(old => old.Id == file.Id)),
+        released.Distinct().Select(id => Find(state, id)).OfType<TaskFile>().Where(file => file.IsReplaced)
+            .Where(file => Of(state, file).Skip(Kept).Any(old => old.Id == file.Id)),
         gone);
 
     private static IEnumerable<Change> Unnamed(
-        StateSnapshot state, IEnumerable<TaskFile> files, ImmutableArray<ServiceRevision> gone)
+        StateSnapshot state, IEnumerable<TaskFile> files, IEnumerable<IStoreObject> gone)
     {
         TaskFile[] old = [.. files];
         if (old.Length == 0)
             return [];
-        var named = new InUse(state).KeptSpecs(gone).SelectMany(ServiceFiles.NamedBy).Select(one => one.Id).ToHashSet();
+        var named = new InUse(state).KeptFiles(gone).ToHashSet();
         return old.Where(file => !named.Contains(file.Id)).Select(Change.Delete);
     }
 }

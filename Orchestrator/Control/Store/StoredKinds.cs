@@ -125,6 +125,10 @@ internal static class StoredKinds
         Table.ServiceNames, "service-name", Formats.Pods)
     {
         Events = EventRules.Lifecycle<ServiceNameRecord>(name => name.Spec.Name),
+        // A single slot, as in "db.2".
+        FieldFormat = name => name.Spec.Services.Any(listed => listed.Contains('.', StringComparison.Ordinal))
+            ? Formats.DataSafety
+            : Formats.Pods,
     };
 
     public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume-move", Formats.Pods)
@@ -147,13 +151,19 @@ internal static class StoredKinds
     public static readonly StoredKind<PluginRecord> Plugins =
         new(Table.Plugins, "plugin", Formats.Plugins) { Events = PluginEvents.Rule };
 
+    public static readonly StoredKind<StackRevision> StackRevisions =
+        new(Table.StackRevisions, "stack revision", Formats.DataSafety);
+
+    public static readonly StoredKind<PrunedFile> PrunedFiles =
+        new(Table.PrunedFiles, "pruned file", Formats.DataSafety);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
         Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
-        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins,
+        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
     ];
 
     /// <summary>Indexed by table number.</summary>

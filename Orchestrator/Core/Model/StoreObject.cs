@@ -37,6 +37,8 @@ namespace Orchestrator.Core.Model;
 [Union(31, typeof(BackupRun))]
 [Union(32, typeof(AutoscaleRecord))]
 [Union(33, typeof(PluginRecord))]
+[Union(34, typeof(StackRevision))]
+[Union(35, typeof(PrunedFile))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -88,6 +90,8 @@ public enum Table
     BackupRuns = 31,
     Autoscalers = 32,
     Plugins = 33,
+    StackRevisions = 34,
+    PrunedFiles = 35,
 }
 
 /// <summary>System data of an object.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Networks;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
@@ -26,6 +27,8 @@ internal static class FormatMigration
             cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
             changes.AddRange(VolumeAdoption.Of(state, now));
         }
+        if (Reaches(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } until)
+            cluster = cluster with { HostAccessIgnoredUntil = until };
         if (!ReferenceEquals(cluster, state.Cluster))
             changes.Insert(0, Change.Update(cluster));
         return new Transaction { Format = level, Changes = [.. changes] };

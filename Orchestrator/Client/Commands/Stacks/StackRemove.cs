@@ -33,6 +33,8 @@ internal static class StackRemove
             var failures = new List<CliException>();
             foreach (var thing in things)
                 await RemoveAsync(run, api, thing, failures, ct);
+            if (failures.Count == 0)
+                await StackRecording.RemoveAsync(run, stack, ct);
             if (failures.Count == 0 && things.Any(thing => StackNames.OriginOf(thing.Labels) is not null))
                 await CommonNetworks.RemoveUnusedAsync(run, run.Out, ct);
             if (things.Count > 0 && failures.Count == 0 && !run.IsOn("--detach"))

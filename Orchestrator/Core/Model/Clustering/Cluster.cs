@@ -40,6 +40,12 @@ public sealed record Cluster : IStoreObject
     /// <summary>A secret, <c>SWMKEY-1-…</c>; empty unless <see cref="ClusterSpec.AutoLock"/> is set.</summary>
     [Key(11)] public string UnlockKey { get; init; } = "";
 
+    /// <summary>
+    /// The creation time of the newest service that may come from a version that ignored host access in Compose files;
+    /// null if there is none.
+    /// </summary>
+    [Key(12)] public DateTimeOffset? HostAccessIgnoredUntil { get; init; }
+
     public string Key => Id.Value;
 
     public string? UniqueName => DefaultName;

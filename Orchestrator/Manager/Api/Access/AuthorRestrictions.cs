@@ -22,7 +22,7 @@ internal static class AuthorRestrictions
     public static HostRestrictions After(HostRestrictions lacked, ServiceSpec? old, ServiceSpec next)
     {
         if (old is null)
-            return lacked;
+            return lacked | next.Restrictions;
         var kept = old.Restrictions;
         if (kept.HasFlag(HostRestrictions.NoHostVolumes) && ReplacesMounts(old.Template, next.Template))
             kept &= ~HostRestrictions.NoHostVolumes;

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Images;
@@ -23,6 +24,7 @@ internal static class WriteAdmission
         ImagePolicy.Admit(state, changes);
         AppliedObjectAdmission.Admit(manager.Caller, changes);
         NetworkPolicyChecks.Admit(state, changes);
+        changes = StackRetention.WithCleanup(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }
 

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Quotas;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Access;
@@ -80,10 +81,12 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             throw ApiException.Bad("the namespace default cannot be removed");
         await context.RequireManager(http).UntilAcceptedAsync(state =>
         {
-            Dependents.RequireNone(state, Claim.OnNamespace(name), $"namespace {name}");
+            var history = StackRetention.DeleteAll(state.In(name));
+            var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
+            Dependents.RequireNone(withoutHistory, Claim.OnNamespace(name), $"namespace {name}");
             var row = Find(state, name);
             RequireNoLeftovers(state.In(name), name);
-            return [Change.Delete(row)];
+            return [.. history, Change.Delete(row)];
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }

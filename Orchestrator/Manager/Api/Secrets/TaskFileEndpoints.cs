@@ -69,7 +69,8 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await TaskFileWrites.RemoveAsync(context.RequireManager(http), kind, http.RouteText("id"), http.RequestAborted);
+        await TaskFileWrites.RemoveAsync(
+            context.RequireManager(http), kind, http.RouteText("id"), http.Flag("retain"), http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 }

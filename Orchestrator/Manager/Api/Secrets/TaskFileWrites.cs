@@ -4,6 +4,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
@@ -59,7 +60,9 @@ internal static class TaskFileWrites
             : [Change.Update(file with { Labels = labels, Meta = file.Meta.Touched(now) })];
 
     /// <summary>With all that have had the name before.</summary>
-    public static Task RemoveAsync(ManagerContext manager, FileKind kind, string name, CancellationToken ct) =>
+    /// <param name="retains">the history of its stack keeps the versions that it needs</param>
+    public static Task RemoveAsync(
+        ManagerContext manager, FileKind kind, string name, bool retains, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state =>
         {
             var file = kind.Find(state, name);
@@ -72,12 +75,17 @@ internal static class TaskFileWrites
                     .Order(StringComparer.Ordinal),
             ];
             if (users.Length == 0)
-                return all.Select(Change.Delete);
+                return all.Select(Change.Delete).Concat(retains
+                    ? StackRetention.Retain(state, all, manager.Time.GetUtcNow())
+                    : StackRetention.Erase(state, file));
             var isCurrent = all.Any(
                 one => ServiceFiles.UsersOf(state, one).Any() || DomainSecrets.UsersOf(state, one).Any());
-            throw ApiException.Bad($"{kind.Name} '{file.Name}' is in use by the following "
+            throw new ApiException(400, $"{kind.Name} '{file.Name}' is in use by the following "
                 + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}"
-                + (isCurrent ? "" : " (until the update has completed)"), ErrorCodes.InUse);
+                + (isCurrent ? "" : " (until the update has completed)"), ErrorCodes.InUse)
+            {
+                ConflictsWith = isCurrent ? users : null,
+            };
         }, ct);
 
     public static void RequireNoBackup(InUse inUse, TaskFile file)

@@ -1,0 +1,80 @@
+using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>
+/// Omits <c>privileged</c>, <c>devices</c> and <c>pid</c> for services from a version that ignored these keys, while no
+/// node allows them. Applying them would replace running tasks by tasks that cannot be placed.
+/// </summary>
+internal static class LegacyHostAccess
+{
+    /// <summary>By the value of the daemon's setting.</summary>
+    private static readonly Dictionary<string, (string Key, string Label)> Settings = new(StringComparer.Ordinal)
+    {
+        ["privileged"] = ("privileged", ServiceOptions.Privileged.Label),
+        ["devices"] = ("devices", ServiceOptions.Devices.Label),
+        ["host-pid"] = ("pid", ServiceOptions.HostPid.Label),
+    };
+
+    public static async Task<StackPlan> OmitAsync(Invocation run, StackPlan plan, CancellationToken ct)
+    {
+        if (plan.Services.All(service => Requested(service.Spec).Length == 0))
+            return plan;
+        var stored = (await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct))
+            .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
+        var services = plan.Services.ToBuilder();
+        foreach (var (index, service) in plan.Services.Index())
+        {
+            var requested = Requested(service.Spec);
+            if (!stored.TryGetValue(service.Spec.Name!, out var before) || requested.Length == 0
+                || requested == Requested(before.Spec))
+                continue;
+            var ignored = (await IgnoredAsync(run, before, requested, ct)).Select(value => Settings[value]).ToList();
+            if (ignored.Count == 0)
+                continue;
+            run.Error.WriteLine($"Warning: service {service.Spec.Name} is deployed without "
+                + $"{string.Join(", ", ignored.Select(setting => setting.Key))}, as by the version that created it: "
+                + "no eligible node allows this host access. To grant it, start an upgraded node's daemon with "
+                + $"{NodeAllowances.Flag} {requested}, and deploy again.");
+            var labels = service.Spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
+                .RemoveRange(ignored.Select(setting => setting.Label));
+            services[index] = service with { Spec = service.Spec with { Labels = labels } };
+        }
+        return plan with { Services = services.ToImmutable() };
+    }
+
+    private static string Requested(ServiceSpecDto spec) =>
+        spec.Labels is null ? "" : NodeAllowances.Format(NodeAllowances.RequiredBy(spec.Labels));
+
+    private static async Task<IReadOnlyList<string>> IgnoredAsync(
+        Invocation run, ServiceDto service, string requested, CancellationToken ct)
+    {
+        try
+        {
+            return (await run.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct)).Ignored;
+        }
+        catch (CliException e) when (PathClient.IsUnsupported(e))
+        {
+            return await KnowsHostAccessAsync(run, ct) ? [] : requested.Split(',');
+        }
+    }
+
+    /// <summary>Host access and namespaces were added in the same version.</summary>
+    private static async Task<bool> KnowsHostAccessAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            await run.Api.ListNamespacesAsync(ct);
+            return true;
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Rendering;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+internal static class StackHistory
+{
+    public static CliCommand Build() => new(
+        "stack history", "List the stored deployments of a stack and the changes in each.", RunAsync)
+    {
+        Examples = ["swarmnet stack history shop"],
+        Usage = "STACK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = StackNames.Kind,
+        Flags = [Flag.Format("table or json")],
+    };
+
+    /// <summary>Sends a request about the history of the command's stack, and explains why there is none.</summary>
+    public static async Task<T> ReadAsync<T>(Invocation run, Func<string, Task<T>> read)
+    {
+        var stack = StackNames.Check(run.Arguments[0]);
+        if (stack == StackNames.Applied)
+            throw CliException.Usage(
+                "applied objects have no stack history", null, "Use: swarmnet service history SERVICE");
+        try
+        {
+            return await read(stack);
+        }
+        catch (CliException e) when (PathClient.IsUnsupported(e) && e.Code != ErrorCodes.UpgradeRequired)
+        {
+            throw new CliException(
+                ExitCode.Failed, "stack history and rollback are not available: the manager runs an older version",
+                $"at {run.Address}", "Upgrade all managers, or use: swarmnet service history SERVICE");
+        }
+    }
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var revisions = await ReadAsync(run, stack => run.Api.ListStackRevisionsAsync(stack, ct));
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(StackHistoryClient.ToJson(revisions)));
+        else
+            Write(run, revisions);
+        return ExitCode.Ok;
+    }
+
+    private static void Write(Invocation run, IReadOnlyList<StackRevisionDto> revisions)
+    {
+        var table = new TextTable();
+        table.Add("REVISION", "MADE", "STATUS", "CHANGE");
+        foreach (var revision in revisions.Reverse())
+        {
+            var lines = revision.Changes.SelectMany(Lines).DefaultIfEmpty("none").ToList();
+            if (revision.RollbackTo is { } target)
+                lines.Insert(0, $"rollback to revision {Invariantly.Text(target)}");
+            if (revision.MadeBy is { } author)
+                lines.Add($"by {author}");
+            table.Add(
+                Invariantly.Text(revision.Number) + (revision.Current ? " *" : ""),
+                Ages.Ago(revision.CreatedAt, run.Now), revision.Status, lines[0]);
+            foreach (var line in lines.Skip(1))
+                table.Add("", "", "", line);
+        }
+        table.WriteTo(run.Out);
+    }
+
+    private static IEnumerable<string> Lines(StackChangeDto change)
+    {
+        var subject = $"{change.Kind.Replace('-', ' ')} {change.Name}";
+        return change switch
+        {
+            { Action: StackChangeDto.Create, Fields: [{ After: { } image }] } =>
+                [$"+ {subject}: image {ShownWords.Image(image, false)}"],
+            { Action: StackChangeDto.Create } => [$"+ {subject}"],
+            { Action: StackChangeDto.Remove } => [$"- {subject}"],
+            { Fields: [_, ..] fields } => fields.Select(field => $"~ {subject}: {SpecChanges.Line(field)}"),
+            _ => [$"~ {subject}"],
+        };
+    }
+}

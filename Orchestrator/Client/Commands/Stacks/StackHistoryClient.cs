@@ -1,0 +1,54 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>API calls for the revisions of stacks.</summary>
+internal static class StackHistoryClient
+{
+    public static Task<IReadOnlyList<StackRevisionDto>> ListStackRevisionsAsync(
+        this ApiClient api, string stack, CancellationToken ct) =>
+        api.GetAsync(PathOf(stack, "/revisions"), () => StackHistoryJson.Wire.IReadOnlyListStackRevisionDto, ct);
+
+    public static Task RemoveStackRevisionsAsync(this ApiClient api, string stack, CancellationToken ct) =>
+        api.DeleteAsync(PathOf(stack, "/revisions"), ct);
+
+    /// <param name="rollbackTo">null for a deployment</param>
+    /// <param name="others">the other namespaces of the deployment</param>
+    public static Task BeginStackRevisionAsync(
+        this ApiClient api, string stack, ulong? rollbackTo, IEnumerable<string> others, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(
+                PathOf(stack, "/begin"), ("rollback", Text(rollbackTo)), ("others", string.Join(',', others))),
+            body: null, ct);
+
+    public static Task FinishStackRevisionAsync(
+        this ApiClient api, string stack, ulong? rollbackTo, CancellationToken ct) =>
+        api.PostAsync(ApiQuery.With(PathOf(stack, "/finish"), ("rollback", Text(rollbackTo))), body: null, ct);
+
+    /// <param name="revision">null: the managers choose it</param>
+    public static Task<StackRollbackDto> PlanStackRollbackAsync(
+        this ApiClient api, string stack, ulong? revision, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision))),
+            () => StackHistoryJson.Wire.StackRollbackDto, ct);
+
+    /// <summary>Removes a secret or config, but keeps the versions that its stack's history needs.</summary>
+    public static Task PruneFileAsync(this ApiClient api, ArgumentKind kind, string id, CancellationToken ct) =>
+        api.DeleteAsync(ApiQuery.With(ApiQuery.Path($"{kind.Word}s", id), ("retain", "1")), ct);
+
+    public static Task<IgnoredHostAccessDto> GetIgnoredHostAccessAsync(
+        this ApiClient api, string service, string requested, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With(
+                ApiQuery.Path("swarmnet/v1/services", service, "/ignored-host-access"), ("requested", requested)),
+            () => StackHistoryJson.Wire.IgnoredHostAccessDto, ct);
+
+    public static JsonNode? ToJson(IReadOnlyList<StackRevisionDto> value) =>
+        JsonSerializer.SerializeToNode(value, StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
+
+    private static string PathOf(string stack, string suffix) => ApiQuery.Path("swarmnet/v1/stacks", stack, suffix);
+
+    private static string? Text(ulong? number) => number is { } value ? Invariantly.Text(value) : null;
+}

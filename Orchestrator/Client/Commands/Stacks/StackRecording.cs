@@ -1,0 +1,37 @@
+using Orchestrator.Client.Commands.Volumes;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Maintains a stack's history. Deployments and removals also work where it is unavailable.</summary>
+internal static class StackRecording
+{
+    /// <summary>Call it after validation, before the first change in the namespace.</summary>
+    public static Task BeginAsync(
+        Invocation run, string stack, IEnumerable<string> otherNamespaces, CancellationToken ct) =>
+        SendAsync(run, stack, () => run.Api.BeginStackRevisionAsync(stack, rollbackTo: null, otherNamespaces, ct));
+
+    /// <summary>Call it also if nothing changed: an interrupted deployment may have lacked only this.</summary>
+    public static Task FinishAsync(Invocation run, string stack, CancellationToken ct) =>
+        SendAsync(run, stack, () => run.Api.FinishStackRevisionAsync(stack, rollbackTo: null, ct));
+
+    public static Task RemoveAsync(Invocation run, string stack, CancellationToken ct) =>
+        SendAsync(run, stack, () => run.Api.RemoveStackRevisionsAsync(stack, ct));
+
+    private static async Task SendAsync(Invocation run, string stack, Func<Task> send)
+    {
+        if (stack == StackNames.Applied)
+            return;
+        try
+        {
+            await send();
+        }
+        catch (CliException e) when (PathClient.IsUnsupported(e))
+        {
+            // "stack history" reports the older manager.
+        }
+        catch (CliException e) when (e.Status is >= 400 and < 500)
+        {
+            run.Error.WriteLine($"Warning: the history of stack {stack} was not updated: {e.Message}");
+        }
+    }
+}

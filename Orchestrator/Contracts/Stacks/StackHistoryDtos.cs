@@ -1,0 +1,82 @@
+using System.Text.Json.Serialization;
+using static System.Text.Json.Serialization.JsonIgnoreCondition;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>A deployment or rollback of a stack.</summary>
+public sealed record StackRevisionDto
+{
+    public ulong Number { get; set; }
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    /// <summary>It is the newest revision.</summary>
+    [JsonIgnore(Condition = Never)]
+    public bool Current { get; set; }
+
+    /// <summary><c>deployed</c>, <c>failed</c>, <c>unfinished</c>, or <c>external</c> for other commands' changes.
+    /// </summary>
+    public string Status { get; set; } = "";
+
+    public string? MadeBy { get; set; }
+
+    /// <summary>Absent unless a rollback created the revision.</summary>
+    public ulong? RollbackTo { get; set; }
+
+    /// <summary>Against the revision before it. The oldest one lists all its objects as added.</summary>
+    public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
+}
+
+/// <summary>A change of one object of a stack.</summary>
+public sealed record StackChangeDto
+{
+    public const string Service = "service";
+    public const string ServiceName = "service-name";
+    public const string Secret = "secret";
+    public const string Config = "config";
+    public const string Network = "network";
+
+    public const string Create = "create";
+    public const string Update = "update";
+    public const string Remove = "remove";
+
+    /// <summary><c>service</c>, <c>service-name</c>, <c>secret</c>, <c>config</c> or <c>network</c>.</summary>
+    public string Kind { get; set; } = "";
+
+    public string Name { get; set; } = "";
+
+    /// <summary><c>create</c>, <c>update</c> or <c>remove</c>.</summary>
+    public string Action { get; set; } = "";
+
+    /// <summary>Only in the history.</summary>
+    public IReadOnlyList<SpecChangeDto>? Fields { get; set; }
+}
+
+/// <summary>The changes that return a stack to a revision.</summary>
+public sealed record StackRollbackDto
+{
+    public ulong Revision { get; set; }
+
+    /// <summary>Each after the objects that it needs; removals last.</summary>
+    public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
+
+    /// <summary>The services to wait for, whether they change or not.</summary>
+    public IReadOnlyList<string> Services { get; set; } = [];
+
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+public sealed record IgnoredHostAccessDto
+{
+    /// <summary>Values of the daemon setting <c>allow-host-access</c>.</summary>
+    public IReadOnlyList<string> Ignored { get; set; } = [];
+}
+
+[JsonSerializable(typeof(IReadOnlyList<StackRevisionDto>))]
+[JsonSerializable(typeof(StackRollbackDto))]
+[JsonSerializable(typeof(IgnoredHostAccessDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class StackHistoryJson : JsonSerializerContext
+{
+    public static StackHistoryJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,35 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>
+/// Versions before <see cref="Formats.Teams"/> ignored <c>privileged</c>, <c>devices</c> and <c>pid</c> in a Compose
+/// file. Their services keep running without these until a node allows them. Pure.
+/// </summary>
+internal static class IgnoredHostAccess
+{
+    /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
+    public static DateTimeOffset? Until(StateSnapshot state)
+    {
+        if (state.Level >= Formats.DataSafety)
+            return state.Cluster?.HostAccessIgnoredUntil;
+        // The versions in between left only this label as evidence that they upgraded the cluster.
+        var isUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
+        return state.Level < Formats.Teams || isUpgraded
+            ? state.Unscoped.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
+            : null;
+    }
+
+    /// <param name="requested">by the service's Compose file</param>
+    /// <returns>the part that a deployment omits</returns>
+    public static AgentAbilities Of(StateSnapshot state, Service service, AgentAbilities requested)
+    {
+        if (Until(state) is not { } until || service.Meta.CreatedAt > until)
+            return AgentAbilities.None;
+        var isAllowed = state.Level >= Formats.Teams && state.Nodes.Values.Any(node =>
+            node.Description.Abilities.HasFlag(requested) && PlacementFit.Allows(node, service.Spec));
+        return isAllowed ? AgentAbilities.None : requested & ~NodeAllowances.RequiredBy(service.Spec.Labels);
+    }
+}

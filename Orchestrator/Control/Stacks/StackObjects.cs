@@ -1,0 +1,74 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>The objects that have a stack's label. Pure.</summary>
+/// <param name="state">the view of the stack's namespace</param>
+internal sealed class StackObjects(StateSnapshot state, string stack)
+{
+    public IEnumerable<Service> Services => state.Services.Values.Where(Owns);
+
+    public IEnumerable<ServiceNameRecord> ServiceNames => state.All(StoredKinds.ServiceNames).Values.Where(Owns);
+
+    public IEnumerable<IStoreObject> All =>
+        state.Networks.Values.Where(Owns).Concat<IStoreObject>(Services).Concat(ServiceNames).Concat(Files);
+
+    private IEnumerable<TaskFile> Files => state.Secrets.Values.Concat<TaskFile>(state.Configs.Values).Where(Owns);
+
+    /// <returns>null if the object belongs to no stack</returns>
+    public static string? StackOf(IStoreObject? value)
+    {
+        var labels = value switch
+        {
+            Service service => service.Spec.Labels,
+            ServiceNameRecord name => name.Spec.Labels,
+            SwarmNetwork network => network.Spec.Labels,
+            TaskFile { IsReplaced: false } file => file.Labels,
+            _ => null,
+        };
+        return labels?.GetValueOrDefault(StackLabels.Namespace);
+    }
+
+    /// <summary>Ignores forced restarts, and the restrictions that come from a spec's author.</summary>
+    public static bool AreSame(ServiceSpec one, ServiceSpec other) => ReferenceEquals(one, other) || Canonical.Same(
+        one,
+        other with
+        {
+            Restrictions = one.Restrictions, Template = other.Template with { ForceUpdate = one.Template.ForceUpdate },
+        });
+
+    public bool Owns(IStoreObject value) => StackOf(value) == stack && ((INamespaced)value).Namespace == state.Scope;
+
+    /// <returns>the revision with the present objects</returns>
+    public StackRevision RecordIn(StackRevision revision)
+    {
+        var services = Services.OrderBy(service => service.Spec.Name, StringComparer.Ordinal).ToList();
+        var names = ServiceNames.Select(name => name.Spec).OrderBy(name => name.Name, StringComparer.Ordinal).ToList();
+        var networks = services.SelectMany(service => service.Spec.Template.Networks)
+            .Select(attachment => new NetworkId(attachment.Network)).Union(names.Select(name => name.Network))
+            .Select(state.Network).OfType<SwarmNetwork>();
+        return revision with
+        {
+            IsOpen = false,
+            Services =
+            [
+                .. services.Select(service => new RecordedService
+                {
+                    Spec = service.Spec, Revision = service.Revision, RegistryAuth = service.RegistryAuth,
+                }),
+            ],
+            ServiceNames = [.. names],
+            Files =
+            [
+                .. Files.OrderBy(file => file.Name, StringComparer.Ordinal).Select(file => new RecordedFile
+                {
+                    Id = file.Id, Name = file.Name, IsSecret = file is Secret, Number = file.Number,
+                    Labels = file.Labels,
+                }),
+            ],
+            Networks = [.. networks.Select(network => new RecordedNetwork { Id = network.Id, Spec = network.Spec })],
+        };
+    }
+}

@@ -1,0 +1,89 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>Keeps the data that a stack's revisions need, and deletes it with them. Pure.</summary>
+/// <remarks>Each state is the view of the stack's namespace.</remarks>
+internal static class StackRetention
+{
+    /// <summary>The versions of one pruned file must fit into a log entry of 8 MiB.</summary>
+    private const int MaxPrunedBytes = 7 * 1024 * 1024;
+
+    /// <summary>Copies the versions that a rollback may need, before a deployment prunes them.</summary>
+    /// <param name="versions">of one name, newest first</param>
+    public static IEnumerable<Change> Retain(StateSnapshot state, IReadOnlyList<TaskFile> versions, DateTimeOffset now)
+    {
+        if (StackObjects.StackOf(versions[0]) is not { } stack)
+            yield break;
+        var history = new StackRevisions(state, stack);
+        var needed = history.All.SelectMany(revision => revision.Files).Select(file => file.Id).ToHashSet();
+        var bytes = 0;
+        foreach (var file in versions.Where(file => needed.Contains(file.Id)))
+        {
+            bytes += file.Data.Length;
+            if (bytes > MaxPrunedBytes)
+                yield break;
+            yield return Change.Require(history.Newest!);
+            yield return Change.Create(new PrunedFile
+            {
+                Id = file.Id, Stack = stack, Namespace = file.Namespace, Meta = ObjectMeta.New(now),
+                PrunedIn = history.Newest!.Number, Secret = file as Secret, Config = file as Config,
+            });
+        }
+    }
+
+    /// <summary>Removing a secret or config deletes all data that its name ever had.</summary>
+    public static IEnumerable<Change> Erase(StateSnapshot state, TaskFile file) => state.All(StoredKinds.PrunedFiles)
+        .Values.Where(pruned => pruned.File.Name == file.Name && pruned.File.GetType() == file.GetType())
+        .Select(Change.Delete);
+
+    public static PrunedFile? Pruned(StateSnapshot state, string stack, FileId id) =>
+        state.All(StoredKinds.PrunedFiles).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + id.Value);
+
+    /// <summary>The revision's files, except those that its own deployment pruned after recording it.</summary>
+    public static IEnumerable<RecordedFile> FilesOf(StateSnapshot state, StackRevision revision) =>
+        revision.Files.Where(file => Pruned(state, revision.Stack, file.Id)?.PrunedIn != revision.Number);
+
+    /// <summary>Deletes these revisions, and the versions of files that only they needed.</summary>
+    public static IEnumerable<Change> Delete(StateSnapshot state, string stack, IReadOnlyList<StackRevision> revisions)
+    {
+        if (revisions.Count == 0)
+            return [];
+        var needed = new StackRevisions(state, stack).All.Except(revisions).SelectMany(InUse.FilesOf);
+        var released = revisions.SelectMany(InUse.FilesOf).Except(needed).ToList();
+        return
+        [
+            .. revisions.Select(Change.Delete),
+            .. released.Select(id => Pruned(state, stack, id)).OfType<PrunedFile>().Select(Change.Delete),
+            .. FileVersions.Expired(state, released, revisions),
+        ];
+    }
+
+    /// <summary>Deletes a stack's history with its last object, whichever client removes that.</summary>
+    public static ImmutableArray<Change> WithCleanup(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        if (state.Scope is null || !changes.Any(change => change.Kind == ChangeKind.Delete))
+            return changes;
+        var deleted = changes.Where(change => change.Kind == ChangeKind.Delete).ToList();
+        var keys = deleted.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
+        var stacks = deleted.Select(change => StoredKinds.Of(change.Table).Find(state, change.Key))
+            .Select(StackObjects.StackOf).OfType<string>().Distinct();
+        foreach (var stack in stacks)
+        {
+            var history = new StackRevisions(state, stack);
+            if (history.Newest is { IsOpen: false } && !changes.Any(change => change.Value is PrunedFile)
+                && new StackObjects(state, stack).All.All(value => keys.Contains(value.Key)))
+                changes = changes.AddRange(Delete(state, stack, history.All).Where(one => keys.Add(one.Key)).ToList());
+        }
+        return changes;
+    }
+
+    /// <summary>Deletes the history of all stacks in the namespace.</summary>
+    public static Change[] DeleteAll(StateSnapshot state) =>
+    [
+        .. state.All(StoredKinds.StackRevisions).Values.Select(Change.Delete),
+        .. state.All(StoredKinds.PrunedFiles).Values.Select(Change.Delete),
+    ];
+}

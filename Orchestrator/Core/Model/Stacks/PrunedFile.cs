@@ -1,0 +1,32 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>A version of a secret or config that a deployment pruned. Only a stack's rollback reads it.</summary>
+[MessagePackObject]
+public sealed record PrunedFile : IStoreObject, INamespaced
+{
+    [Key(0)] public required string Stack { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>The number of the stack's newest revision at that time.</summary>
+    [Key(2)] public ulong PrunedIn { get; init; }
+
+    /// <summary>Either this or <see cref="Config"/> is set.</summary>
+    [Key(3)] public Secret? Secret { get; init; }
+
+    [Key(4)] public Config? Config { get; init; }
+
+    [Key(5)] public string Namespace { get; init; } = "";
+
+    [Key(6)] public required FileId Id { get; init; }
+
+    public TaskFile File => (TaskFile?)Secret ?? Config!;
+
+    public string Key => StackRevision.PrefixOf(Namespace, Stack) + Id.Value;
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}

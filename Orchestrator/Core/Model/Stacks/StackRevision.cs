@@ -1,0 +1,88 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The objects of a stack in one namespace after a deployment or rollback.</summary>
+[MessagePackObject]
+public sealed record StackRevision : IStoreObject, INamespaced
+{
+    [Key(0)] public required string Stack { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    [Key(2)] public ulong Number { get; init; }
+
+    [Key(3)] public string Namespace { get; init; } = "";
+
+    /// <summary>Empty in a cluster without users.</summary>
+    [Key(4)] public string MadeBy { get; init; } = "";
+
+    /// <summary>Its command has not finished, so it has no objects yet. Only the newest revision can be open.</summary>
+    [Key(5)] public bool IsOpen { get; init; }
+
+    /// <summary>It was interrupted, or an update had failed when the next revision began.</summary>
+    [Key(6)] public bool HasFailed { get; init; }
+
+    /// <summary>Other commands or an earlier version left the stack in this state.</summary>
+    [Key(7)] public bool IsExternal { get; init; }
+
+    /// <summary>Null unless a rollback created it.</summary>
+    [Key(8)] public ulong? RollbackTo { get; init; }
+
+    /// <summary>Those that the same deployment covered. Each has its own history.</summary>
+    [Key(9)] public ImmutableArray<string> OtherNamespaces { get; init; } = [];
+
+    /// <summary>Ordered by name, as are the service names and files.</summary>
+    [Key(10)] public ImmutableArray<RecordedService> Services { get; init; } = [];
+
+    [Key(11)] public ImmutableArray<ServiceNameSpec> ServiceNames { get; init; } = [];
+
+    [Key(12)] public ImmutableArray<RecordedFile> Files { get; init; } = [];
+
+    /// <summary>All that the services and service names use, including external ones.</summary>
+    [Key(13)] public ImmutableArray<RecordedNetwork> Networks { get; init; } = [];
+
+    public string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+
+    /// <summary>The keys of one stack are adjacent, oldest first.</summary>
+    public static string PrefixOf(string space, string stack) => $"{space}/{stack}/";
+}
+
+/// <summary>Holds a copy of the spec, because a service's own revisions are deleted with it.</summary>
+[MessagePackObject]
+public sealed record RecordedService
+{
+    [Key(0)] public required ServiceSpec Spec { get; init; }
+
+    [Key(1)] public ulong Revision { get; init; }
+
+    /// <inheritdoc cref="Service.RegistryAuth"/>
+    [Key(2)] public string RegistryAuth { get; init; } = "";
+}
+
+/// <summary>One version of a secret or config, without its data.</summary>
+[MessagePackObject]
+public sealed record RecordedFile
+{
+    [Key(0)] public required FileId Id { get; init; }
+
+    [Key(1)] public required string Name { get; init; }
+
+    [Key(2)] public bool IsSecret { get; init; }
+
+    [Key(3)] public ulong Number { get; init; }
+
+    [Key(4)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
+}
+
+[MessagePackObject]
+public sealed record RecordedNetwork
+{
+    [Key(0)] public required NetworkId Id { get; init; }
+
+    [Key(1)] public required NetworkSpec Spec { get; init; }
+}
