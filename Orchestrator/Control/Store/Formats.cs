@@ -77,6 +77,7 @@ public static class Formats
 
     internal static int OfCluster(Cluster cluster) => cluster switch
     {
+        { HostAccessIgnoredUntil: not null } => DataSafety,
         { Spec.PrometheusCredentials.Length: > 0 } => Usage,
         { Spec.Strategy: SchedulingStrategy.Usage } => Usage,
         { Rotation: not null } or { Successions.IsEmpty: false } or { TagKey.Length: > 0 } => Teams,
