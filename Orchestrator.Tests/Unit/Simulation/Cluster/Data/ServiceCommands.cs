@@ -65,7 +65,7 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
         var kind = scenario.Any([FileKind.Secret, FileKind.Config]);
         foreach (var file in kind.All(State))
             scenario.Api.Send(space, $"{kind.Name} rm {file.Name}",
-                manager => TaskFileWrites.RemoveAsync(manager, kind, file.Name, None));
+                manager => TaskFileWrites.RemoveAsync(manager, kind, file.Name, retains: false, None));
         scenario.Api.Send(space, "network prune", manager => NetworkWrites.PruneAsync(manager, _ => true, None));
     }
 
