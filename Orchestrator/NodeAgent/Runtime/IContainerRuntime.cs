@@ -216,13 +216,16 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
 
     public ContainerHealth Health { get; init; }
 
+    /// <summary>The last line that a failed health check wrote. It may contain secrets.</summary>
+    public string HealthOutput { get; init; } = "";
+
     /// <summary>The runtime's own words when it could not run it.</summary>
     public string Error { get; init; } = "";
 
     /// <summary>Why exit code 0 does not mean completion; set by the agent, and otherwise empty.</summary>
     public string Interruption { get; init; } = "";
 
-    /// <summary>The last output of a failed init container; set by the agent, and otherwise empty.</summary>
+    /// <summary>The last output of a failed init container or health check, as the agent redacted it.</summary>
     public string LastLine { get; init; } = "";
 
     public DateTimeOffset? StartedAt { get; init; }

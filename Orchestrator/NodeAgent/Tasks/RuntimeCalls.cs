@@ -290,6 +290,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             new TaskNetworks(task.TaskId, task.Networks, wanted.Container.Dns), ct);
         return wanted with
         {
+            Container = HealthCheckHosts.AddTo(wanted.Container, task.ServiceName, task.Networks),
             Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntime)],
             ResolverFile = ready.ResolverFile,
         };
