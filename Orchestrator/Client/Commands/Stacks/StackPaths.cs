@@ -49,19 +49,26 @@ internal static class StackPaths
         return plan;
     }
 
-    /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
-    public static async Task<ImmutableArray<string>> BindAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    /// <returns>null if there is nothing to bind</returns>
+    public static PathBindRequestDto? BindRequest(Invocation run, StackSteps steps)
     {
         var paths = steps.ProjectPaths.RemoveRange(steps.ProjectPaths.Keys.Where(run.Context.IsOnSharedFileSystem));
-        if (paths.IsEmpty || !steps.Services.Any(step => step.IsChange))
-            return steps.NewFolders;
-        var request = new PathBindRequestDto
+        if (paths.IsEmpty)
+            return null;
+        return new PathBindRequestDto
         {
             Services = [.. steps.Services.Select(step => step.Wanted)],
             Paths = paths,
             Local = IsLocal(run, steps.Folder),
             Hostname = run.Context.SshDestination().Split('@')[^1],
         };
+    }
+
+    /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
+    public static async Task<ImmutableArray<string>> BindAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    {
+        if (!steps.Services.Any(step => step.IsChange) || BindRequest(run, steps) is not { Paths: { } paths } request)
+            return steps.NewFolders;
         BoundPathsDto bound;
         try
         {
