@@ -111,6 +111,30 @@ public sealed class PortDetectorTests
         Assert.That(story.Status.Message, Is.EqualTo("waiting for the task to listen on port 8080"));
     }
 
+    [Test]
+    public void A_task_on_trial_runs_only_after_it_has_listened_for_the_whole_trial(
+        [Values(ContainerHealth.None, ContainerHealth.Healthy)] ContainerHealth health)
+    {
+        var wanted = Assignments.Networked() with
+        {
+            HttpPorts = [8080], PortDetection = PortDetection.Observed, Trial = TimeSpan.FromSeconds(5),
+        };
+        var story = new TaskStory(wanted) { Listens = false, OnStart = started => started with { Health = health } };
+        story.Run();
+        Pass(story, 60);
+        Assert.That(story.Status.State, Is.EqualTo(TaskState.Starting));
+        Assert.That(story.Status.Error, Does.StartWith("not ready: the task does not listen on port 8080"));
+
+        (story.Listens, story.OpenPorts) = (true, [8080]);
+        story.Look();
+        Pass(story, 3);
+        Restart(story);
+        Pass(story, 1);
+        Assert.That(story.Status.State, Is.EqualTo(TaskState.Starting));
+        Pass(story, 1);
+        Assert.That(story.Status.Serves, Is.True);
+    }
+
     private static TaskStory Start(PortDetection mode, uint[] exposed, bool listens = true)
     {
         var story = new TaskStory(Assignments.Networked() with { PortDetection = mode })

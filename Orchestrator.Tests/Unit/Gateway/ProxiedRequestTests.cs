@@ -23,6 +23,18 @@ public sealed class ProxiedRequestTests
             ]),
             Is.EqualTo(expected));
 
+    [Test]
+    public void A_stream_that_the_proxy_has_closed_does_not_delay_the_stop_although_its_end_is_unread()
+    {
+        string[] table =
+        [
+            "   0: 00000000:0050 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",
+            "   1: 0500000A:0050 0100FEA9:C350 08 00000000:00000001 00:00000000 00000000     0        0 1 1 0 100",
+        ];
+        Assert.That(ListeningPorts.HaveProxiedRequests(table), Is.False);
+        Assert.That(ListeningPorts.AreInUse(table, onlyUnserved: false), Is.False);
+    }
+
     [TestCase(30, 9, "all proxied")]
     [TestCase(30, 29, "proxied")]
     [TestCase(30, 30, "stop")]

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
@@ -30,7 +31,8 @@ internal static class PolicyFlags
         Flag.Text($"--{prefix}-delay", $"Delay between task {prefix}s (default 0s)", "duration"),
         Flag.Text($"--{prefix}-monitor", $"Time to monitor each task for failure after its {prefix} (default 5s)",
             "duration"),
-        Flag.Text($"--{prefix}-order", $"Order of each task's {prefix}: stop-first or start-first (default stop-first)."
+        Flag.Text($"--{prefix}-order", $"Order of each task's {prefix}: stop-first or start-first."
+            + "\nThe default is start-first for a service with a domain that can run two tasks, otherwise stop-first."
             + "\nstop-first stops the old task once the new one is prepared, start-first once it is running."
             + orderNote),
         Flag.Text($"--{prefix}-failure-action", $"Action when the {prefix} fails: {actions} (default pause)"),
@@ -41,8 +43,10 @@ internal static class PolicyFlags
     public static void Apply(Invocation run, ServiceSpecDto spec)
     {
         ApplyRestart(run, spec);
-        spec.UpdateConfig = Rollout(run, "--update-", spec.UpdateConfig, ["pause", "continue", "rollback"]);
-        spec.RollbackConfig = Rollout(run, "--rollback-", spec.RollbackConfig, ["pause", "continue"]);
+        // Docker's client states stop-first with the first flag, which would override the default for domains.
+        var order = spec.Labels?.ContainsKey(GatewayOptions.Domains.Label) == true ? "" : "stop-first";
+        spec.UpdateConfig = Rollout(run, "--update-", spec.UpdateConfig, order, ["pause", "continue", "rollback"]);
+        spec.RollbackConfig = Rollout(run, "--rollback-", spec.RollbackConfig, order, ["pause", "continue"]);
     }
 
     private static void ApplyRestart(Invocation run, ServiceSpecDto spec)
@@ -57,12 +61,13 @@ internal static class PolicyFlags
         policy.Window = run.Parse("--restart-window", DurationSyntax.ParseNanoseconds) ?? policy.Window;
     }
 
-    private static UpdateConfigDto? Rollout(Invocation run, string prefix, UpdateConfigDto? old, string[] actions)
+    private static UpdateConfigDto? Rollout(
+        Invocation run, string prefix, UpdateConfigDto? old, string order, string[] actions)
     {
         string[] names = ["parallelism", "delay", "monitor", "order", "failure-action", "max-failure-ratio"];
         if (!names.Any(name => run.Has(prefix + name)))
             return old;
-        var config = old ?? new UpdateConfigDto { Parallelism = 1, FailureAction = "pause", Order = "stop-first" };
+        var config = old ?? new UpdateConfigDto { Parallelism = 1, FailureAction = "pause", Order = order };
         config.Parallelism = run.Count(prefix + "parallelism") ?? config.Parallelism;
         config.Delay = run.Parse(prefix + "delay", DurationSyntax.ParseNanoseconds) ?? config.Delay;
         config.Monitor = run.Parse(prefix + "monitor", DurationSyntax.ParseNanoseconds) ?? config.Monitor;

@@ -60,6 +60,7 @@ internal static class SpecBuilder
         ApplyCommon(run, spec);
         foreach (var flag in ListFlags.All(environment.Resolve))
             flag.ApplyCreate(run, spec);
+        PolicyFlags.Apply(run, spec);
         NetworkFlags.ApplyCreate(run, spec);
         if (run.Has("--env-file") || run.Has("--env"))
             container.Env = run.Read(
@@ -92,6 +93,7 @@ internal static class SpecBuilder
         ApplyCommon(run, spec);
         foreach (var flag in ListFlags.All(Environment(run).Resolve))
             flag.ApplyUpdate(run, spec);
+        PolicyFlags.Apply(run, spec);
         await NetworkFlags.UpdateAsync(run, spec, ct);
         await FileFlags.UpdateAsync(run, spec, ct);
     }
@@ -103,7 +105,6 @@ internal static class SpecBuilder
     {
         ContainerFlags.Apply(run, spec);
         HealthFlags.Apply(run, spec);
-        PolicyFlags.Apply(run, spec);
         PlacementFlags.Apply(run, spec);
         OptionFlags.Apply(run, spec);
     }

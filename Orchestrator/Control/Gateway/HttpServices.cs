@@ -45,7 +45,7 @@ internal static class HttpServices
             },
             Split = CanarySplit.Of(state, service),
             LogsRequests = HttpOptions.AccessLog.Of(spec),
-            Hold = ActivationOptions.HoldOf(spec),
+            Hold = ActivationOptions.HoldOf(spec, PlannedOutages.Interrupts(state, service)),
         };
     }
 

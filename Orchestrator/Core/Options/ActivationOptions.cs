@@ -47,9 +47,10 @@ public static class ActivationOptions
     public static bool ScalesToZero(IReadOnlyDictionary<string, string> labels) =>
         AutoscaleOptions.Policy.Read(labels) is { Min: 0 };
 
-    /// <returns>null unless the service may scale to zero</returns>
-    public static HoldPolicy? HoldOf(ServiceSpec spec) =>
-        ScalesToZero(spec) ? new HoldPolicy { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec) } : null;
+    /// <returns>null unless the service is interrupted or may scale to zero</returns>
+    public static HoldPolicy? HoldOf(ServiceSpec spec, bool isInterrupted) => isInterrupted || ScalesToZero(spec)
+        ? new() { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec), IsInterrupted = isInterrupted }
+        : null;
 
     /// <summary>Its proxy would refuse the requests for a service without tasks.</summary>
     public static bool CannotHold(Node? node) => node is { IsDown: false, Description.Networking: not null }

@@ -55,7 +55,8 @@ internal static class AffectedNodes
         && (Differs(old, now, old.TemplateRevision) || Differs(old, now, now.TemplateRevision));
 
     private static bool Differs(Service old, Service now, ulong revision) =>
-        TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(now, revision);
+        TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(now, revision)
+        || PortWatch.TrialRevisionOf(old, revision) != PortWatch.TrialRevisionOf(now, revision);
 
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";

@@ -24,7 +24,15 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> He
     public int Level { get; init; }
 
     /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
-    public SortedMap<PortDetection> Detection { get; init; } = SortedMap<PortDetection>.Empty;
+    public SortedMap<PortWatch> Detection { get; init; } = SortedMap<PortWatch>.Empty;
+}
+
+/// <summary>A task's assignment is sent again when this changes.</summary>
+/// <param name="TrialRevision">the service's revision during a trial, which a corrected port must reach; else 0</param>
+internal readonly record struct PortWatch(PortDetection Mode, ulong TrialRevision)
+{
+    public static ulong TrialRevisionOf(Service? service, ulong template) =>
+        service is not null && UpdateTrials.AppliesTo(service, template) ? service.Revision : 0;
 }
 
 /// <summary>The tasks to send and to withdraw, and what the agent knows then.</summary>
@@ -99,7 +107,7 @@ internal static class AssignmentDiff
     };
 
     /// <returns>the view's next detection modes, and the tasks whose mode has changed</returns>
-    private static (SortedMap<PortDetection> Modes, ImmutableHashSet<string> Changed) DetectionOf(
+    private static (SortedMap<PortWatch> Modes, ImmutableHashSet<string> Changed) DetectionOf(
         AssignmentView view, StateSnapshot state, TaskMap tasks)
     {
         if (view.Detection.IsEmpty && !RouteIndex.HasRoutes(state))
@@ -109,11 +117,12 @@ internal static class AssignmentDiff
             modes.Remove(key);
         foreach (var (key, task) in tasks)
         {
-            var mode = DetectionOf(state, task);
+            var mode = new PortWatch(
+                DetectionOf(state, task), PortWatch.TrialRevisionOf(state.Service(task.ServiceId), task.Revision));
             if (task.Status.State.IsTerminal() || mode == view.Detection.GetValueOrDefault(key))
                 continue;
             changed = changed.Add(key);
-            if (mode == PortDetection.None)
+            if (mode == default)
                 modes.Remove(key);
             else
                 modes[key] = mode;
@@ -220,6 +229,7 @@ internal static class AssignmentDiff
                 ?? "",
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
             PortDetection = DetectionOf(state, task),
+            Trial = UpdateTrials.Of(state, task),
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };
     }

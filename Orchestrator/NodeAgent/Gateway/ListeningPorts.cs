@@ -9,6 +9,7 @@ internal static class ListeningPorts
     private const string Listening = "0A";
     private const string Established = "01";
     private const string Opening = "03";
+    private const string ClosedByPeer = "08";
 
     /// <summary>Bytes to send and to read; of a socket that listens, connections that nobody has taken.</summary>
     private const string Empty = "00000000:00000000";
@@ -22,7 +23,7 @@ internal static class ListeningPorts
     private static readonly ImmutableArray<string> Closing = ["04", "09", "0B"];
 
     /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
-    private static readonly ImmutableArray<string> Open = [Established, Opening, "08", .. Closing];
+    private static readonly ImmutableArray<string> Open = [Established, Opening, ClosedByPeer, .. Closing];
 
     /// <summary>Ends of addresses that only the namespace itself reaches: 127.x.x.x and ::1, bytes turned.</summary>
     private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
@@ -86,6 +87,7 @@ internal static class ListeningPorts
         foreach (var line in table)
             if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, var local, _, var state, var queues, ..]
                 && isIn(state, queues)
+                && !(state == ClosedByPeer && IsFromProxy(line)) // a proxy that has closed expects no response
                 && local.Split(':') is [var address, var port] && !Loopback.Any(address.EndsWith))
                 yield return uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
     }

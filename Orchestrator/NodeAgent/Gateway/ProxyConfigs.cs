@@ -146,6 +146,7 @@ internal static class ProxyConfigs
         Address = task.Addresses[0].Address,
         HttpPort = task.HttpPort,
         Revision = task.Revision,
+        IsSuspended = task.IsSuspended,
     };
 
     /// <summary>Also the tasks that are starting or stopping, and those of a removed service.</summary>

@@ -216,7 +216,7 @@ public static class TaskStepper
             ImageVolumes = UncoveredVolumes.Of(task, seen),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
             // Others send no new connections to one that runs with an error.
-            Error = task.Unready.Length > 0 ? $"not ready: {task.Unready}" : "",
+            Error = ReadinessError(task, question),
         };
         // The state of a restarted task cannot go back, so an error keeps it out of the load balancer.
         if (state < known.State)
@@ -226,14 +226,24 @@ public static class TaskStepper
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
         status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
+        status = TaskTrial.Apply(task, status, now);
         if (status.State != known.State || !task.IsKnownAs(status))
             return new Step.Report(status);
         if (question is null)
-            return PortDetector.Next(task, seen, now) ?? new Step.Wait(null);
+            return TaskTrial.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);
         var next = seen.ProbedAt!.Value + PauseAfter(task, now - StartOf(task, running));
         return next > now
             ? new Step.Wait(next) { IsWatching = true }
             : question;
+    }
+
+    private static string ReadinessError(TaskRecord task, Step.Probe? probe)
+    {
+        if (task.Unready.Length > 0)
+            return $"not ready: {task.Unready}";
+        return probe is not null && probe.At - StartOf(task, probe.Container) >= ListenLimit
+            ? $"not ready: the task does not listen on port {string.Join(", ", probe.Ports)}, or only on localhost"
+            : "";
     }
 
     /// <summary>Others send no new connections to a task that runs with an error, as soon as they have heard of it.
@@ -251,18 +261,24 @@ public static class TaskStepper
     }
 
     /// <summary>
-    /// Whether it listens, before it counts as running: whoever hears that it runs sends it connections. A health check
-    /// and a ready probe say it better, and one that never listens is not kept back for ever.
+    /// A running task receives connections, so it should listen first. Except in a trial, the wait is limited, and a
+    /// health check or readiness probe replaces it.
     /// </summary>
     /// <returns>null when there is nothing to wait for</returns>
     private static Step.Probe? QuestionTo(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
         var age = now - StartOf(task, running);
-        if (seen.Answers || running.Pid == 0 || running.Health != ContainerHealth.None
+        if (seen.Answers || running.Pid == 0 || running.Health == ContainerHealth.Starting
             || !task.IsStarting || age < TimeSpan.Zero
-            || !LocalPorts.IsForItself(task.Assignment) || HasReadyProbe(task))
+            || !LocalPorts.IsForItself(task.Assignment) || (HasReadyProbe(task) && !task.IsReady))
             return null;
+        if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenLimit)
+        {
+            ImmutableArray<uint> required =
+                task.Assignment.Trial is null ? [] : [.. PortDetector.ExpectedPorts(task, running).Distinct()];
+            return required.IsEmpty ? null : new Step.Probe(running, required, now);
+        }
         ImmutableArray<uint> published =
         [
             .. task.Assignment.HostPorts.Concat(task.Assignment.IngressPorts)
@@ -273,7 +289,7 @@ public static class TaskStepper
         ];
         var ports = published.IsEmpty ? running.Exposed : published;
         var isServer = !published.IsEmpty || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
-        return ports.IsEmpty || age >= (isServer ? ListenLimit : ServerLimit)
+        return ports.IsEmpty || (!isServer && age >= ServerLimit)
             ? null
             : new Step.Probe(running, ports, now) { OneIsEnough = published.IsEmpty };
     }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
@@ -85,6 +86,7 @@ internal sealed class RouteChanges
             && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
             && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
             && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
+            && !PlannedOutages.Differ(before, after)
             && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
             && before.Status.Detected == after.Status.Detected
             && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan()))

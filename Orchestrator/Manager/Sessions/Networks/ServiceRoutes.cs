@@ -99,6 +99,7 @@ internal sealed record ServiceRoutes
                 HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
                 Serves = isLastResort ? Serves(task) || MayResume(task) : Serves(task) && RouteChanges.IsReached(node),
+                IsSuspended = MayResume(task) && !Serves(task),
                 Ports = service is null || service.TemplateRevision == task.Revision
                     ? []
                     : OtherPorts(state.SpecOf(task).Endpoint?.Ports ?? [], service.IngressPorts),
@@ -204,7 +205,7 @@ internal sealed record ServiceRoutes
 
     private static bool SaysSame(RoutedTask one, RoutedTask other) =>
         one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
-        && one.HttpPort == other.HttpPort && one.Revision == other.Revision
+        && one.HttpPort == other.HttpPort && one.Revision == other.Revision && one.IsSuspended == other.IsSuspended
         && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
         && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan());

@@ -17,6 +17,10 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(900);
 
+    /// <summary>The lease of a suspension: by then, a node that has lost the managers resumes the task.</summary>
+    private static readonly TimeSpan SuspensionLease = TimeSpan.FromSeconds(30);
+
+    private readonly long _addedAt = time.GetTimestamp();
     private readonly Lock _gate = new();
     private volatile HttpMessageInvoker? _client;
     private volatile Tuple<int, string>? _origin;
@@ -33,6 +37,12 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     public CircuitBreaker Breaker { get; } = new(time.TimestampFrequency);
 
     public int Active => Volatile.Read(ref _active);
+
+    /// <summary>
+    /// A request would delay the task's stop, or be cut off by it. Each suspension first removes the task from the
+    /// routes, so it begins with a new instance.
+    /// </summary>
+    public bool IsSuspended(long now) => Spec.IsSuspended && time.GetElapsedTime(_addedAt, now) < SuspensionLease;
 
     /// <returns>the client, or null if the task has left; <see cref="Leave"/> must follow either way</returns>
     public HttpMessageInvoker? Enter()

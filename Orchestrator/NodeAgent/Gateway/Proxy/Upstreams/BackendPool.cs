@@ -87,7 +87,7 @@ internal sealed class BackendPool
 
     private static bool IsEligible(Backend backend, in BackendQuery query, bool evenEjected) =>
         (evenEjected || backend.Breaker.Admits(query.Now)) && (!query.NeedsInferredPort || backend.Spec.HttpPort > 0)
-        && query.Tried?.Contains(backend) != true;
+        && query.Tried?.Contains(backend) != true && !backend.IsSuspended(query.Now);
 
     private Backend? Choose(Backend[] group, in BackendQuery query, bool evenEjected)
     {

@@ -18,6 +18,10 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
+    /// <summary>In an outage, for a response of unknown length, which may be an ordinary page.</summary>
+    private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
+
+    private CancellationToken _outage;
     private TimedRequestBody? _body;
     private List<Backend>? _tried;
     private long _startedAt;
@@ -98,6 +102,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             ? exchange.BeganAt
             : exchange.Time.GetTimestamp();
         backend.Breaker.Choose(_startedAt);
+        _outage = exchange.Upstream!.Outage;
     }
 
     /// <summary>Whether there is a task that this request has not tried.</summary>
@@ -162,6 +167,10 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         StickyCookies.Update(exchange, exchange.Backend!);
         exchange.Respond(status);
         var isStream = IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : HasBodyOfUnknownLength(response);
+        if (status == StatusCodes.Status101SwitchingProtocols || (isStream && IsEventStream(response)))
+            Deadline.BeginStream(TimeSpan.Zero, _outage);
+        else if (isStream)
+            Deadline.BeginStream(StreamGrace, _outage);
 
         // A trial request may be a stream that lasts for hours.
         if (!HasServerError && exchange.Backend!.Breaker.IsEjected)
@@ -192,6 +201,9 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             && lengths.Distinct().ToArray() is [var length] && headers.Remove("Content-Length"))
             headers.TryAddWithoutValidation("Content-Length", length);
     }
+
+    private static bool IsEventStream(HttpResponse response) =>
+        response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true;
 
     private static bool HasBodyOfUnknownLength(HttpResponse response) =>
         response is { ContentLength: null, StatusCode: >= 200 and not (204 or 205 or 304) }

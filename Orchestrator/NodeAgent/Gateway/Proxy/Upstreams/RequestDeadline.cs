@@ -13,18 +13,24 @@ internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
     private CancellationTokenSource _source = new(Timeout.InfiniteTimeSpan, time);
     private TimeSpan _taskTimeout;
     private bool _isRunning;
+    private CancellationTokenRegistration _outage;
+    private TimeSpan _streamGrace;
 
     public bool HasExpired => _source.IsCancellationRequested;
 
     /// <summary>Stays as it was when the deadline expired.</summary>
     public bool WaitsForClient { get; private set; }
 
-    /// <param name="taskTimeout">zero for none</param>
-    public CancellationToken Start(TimeSpan taskTimeout)
+    /// <summary>The response has begun, so only an outage can make the deadline expire.</summary>
+    public bool IsStreaming { get; private set; }
+
+    /// <param name="taskTimeout">zero for none; null for no client timeout either</param>
+    public CancellationToken Start(TimeSpan? taskTimeout)
     {
         if (!_source.TryReset())
             _source = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
-        (_taskTimeout, _isRunning) = (taskTimeout > TimeSpan.Zero ? taskTimeout : Timeout.InfiniteTimeSpan, true);
+        _taskTimeout = taskTimeout > TimeSpan.Zero ? taskTimeout.Value : Timeout.InfiniteTimeSpan;
+        (_isRunning, IsStreaming) = (taskTimeout is not null, false);
         WaitFor(client: false);
         return _source.Token;
     }
@@ -40,13 +46,23 @@ internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
         }
     }
 
+    /// <summary>Ends a response that could go on for ever, <paramref name="grace"/> into an outage.</summary>
+    public void BeginStream(TimeSpan grace, CancellationToken outage)
+    {
+        (_streamGrace, IsStreaming) = (grace, true);
+        _outage = outage.UnsafeRegister(static state => ((RequestDeadline)state!).EndStream(), this);
+    }
+
     public void Stop()
     {
+        _outage.Dispose();
         lock (_gate)
         {
-            if (_isRunning)
+            if (_isRunning || IsStreaming)
                 _source.CancelAfter(Timeout.InfiniteTimeSpan);
             _isRunning = false;
         }
     }
+
+    private void EndStream() => _source.CancelAfter(_streamGrace);
 }

@@ -16,6 +16,9 @@ internal sealed class RequestHold(Exchange exchange, HeldRequests held, TimeSpan
     /// <summary>Lengthens the pause, so that a proxy tries at most 5,000 connections a second.</summary>
     private static readonly TimeSpan PauseForEachOther = TimeSpan.FromMilliseconds(0.2);
 
+    /// <summary>No new configuration announces that <see cref="Backend.IsSuspended"/> has expired.</summary>
+    private static readonly TimeSpan SuspensionPoll = TimeSpan.FromSeconds(1);
+
     private readonly long _began = exchange.Time.GetTimestamp();
     private bool _isReleased;
 
@@ -51,8 +54,10 @@ internal sealed class RequestHold(Exchange exchange, HeldRequests held, TimeSpan
             var left = timeout - exchange.Time.GetElapsedTime(_began);
             if (left <= TimeSpan.Zero)
                 return null;
-            var pause = RetryPause + (PauseForEachOther * (held.Count - 1));
-            await changed.WaitAsync(pauses && pause < left ? pause : left, exchange.Time, aborted)
+            var pause = upstream.Service.Tasks.Any(task => task.IsSuspended) ? SuspensionPoll : left;
+            if (pauses)
+                pause = RetryPause + (PauseForEachOther * (held.Count - 1));
+            await changed.WaitAsync(pause < left ? pause : left, exchange.Time, aborted)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

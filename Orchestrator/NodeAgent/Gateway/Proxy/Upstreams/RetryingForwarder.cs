@@ -36,6 +36,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             // In the mesh, a caller that speaks HTTP/2 knows that the tasks do.
             var isHttp2 = attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(http.Request.Protocol));
             var reply = LocalReply.NoTask;
+            hold ??= upstream.Service.Http.Hold; // the configuration that removed the last task may have added it
             var mayHold = hold is not null;
             while (backend is not null || mayHold)
             {
@@ -55,7 +56,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                         error = await forwarder.SendAsync(
                             http, backend.OriginOf(exchange.Port > 0 ? exchange.Port : backend.Spec.HttpPort), client,
                             isHttp2 ? Http2 : Http1, attempt,
-                            attempt.IsGrpc ? default : attempt.Deadline.Start(upstream.Service.Http.Policy.Timeout));
+                            attempt.Deadline.Start(attempt.IsGrpc ? null : upstream.Service.Http.Policy.Timeout));
                 }
                 finally
                 {
@@ -72,6 +73,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
 
                 // The only task may not listen yet, or may just have left. That is not a failure.
+                hold ??= upstream.Service.Http.Hold;
                 mayHold = hold is not null && reply == LocalReply.ConnectFailed && !attempt.HasReadBody;
                 if (!mayHold || attempt.HasAlternative())
                     Record(exchange, backend, reply);
@@ -108,7 +110,9 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         if (exchange.Attempt.IsComplete || error is ForwarderError.None
             or (>= ForwarderError.UpgradeRequestCanceled and <= ForwarderError.UpgradeResponseDestination))
             return null;
-        if (!exchange.Attempt.IsGrpc && exchange.Attempt.Deadline is { HasExpired: true } deadline)
+        if (exchange.Attempt.Deadline is { HasExpired: true, IsStreaming: true })
+            return null;
+        if (exchange.Attempt.Deadline is { HasExpired: true } deadline)
             return deadline.WaitsForClient ? LocalReply.BodyTimeout : LocalReply.Timeout;
         return error switch
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 using Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
@@ -5,12 +6,14 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>A service, with the state that outlives changes of the configuration. Gateway and mesh share it.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds no resource.")]
 internal sealed class Upstream(ProxyService service, TimeProvider time)
 {
     private volatile ProxyService _service = service;
     private volatile BackendPool _pool = BackendPool.Empty;
     private volatile ClientRates? _rates;
     private volatile bool _isClosed;
+    private volatile CancellationTokenSource _outage = new();
     private TaskCompletionSource? _changed;
     private long _quietAt = long.MinValue;
     private int _active;
@@ -32,6 +35,9 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     /// <summary>The service has left the configuration.</summary>
     public bool IsClosed => _isClosed;
 
+    /// <summary>Cancelled when the last task has left the routes, and held requests wait for it to stop.</summary>
+    public CancellationToken Outage => _outage.Token;
+
     /// <summary>Completes with the next configuration.</summary>
     public Task NextChange
     {
@@ -52,15 +58,23 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
             _rates = policy.RateLimit > 0 ? new ClientRates(policy.RateLimit, policy.RatePeriod, time) : null;
         if (Logins?.Text != file)
             Logins = file is null ? null : new BasicLogins(file);
+        if (!next.Tasks.IsEmpty && _outage.IsCancellationRequested)
+            _outage = new CancellationTokenSource();
         var before = _pool;
-        _service = next;
+
+        // A request that finds no task must find the hold policy: it is set before the pool, and removed after it.
+        if (next.Http.Hold is not null)
+            _service = next;
         _pool = new BackendPool(
             [
                 .. next.Tasks.Select(task => before.Find(task, source)
                     ?? new Backend(task.Id, IPAddress.Parse(task.Address), source, time)),
             ],
             next, time.GetTimestamp());
+        _service = next;
         before.CloseExcept(_pool);
+        if (next is { Tasks.IsEmpty: true, Http.Hold.IsInterrupted: true })
+            _outage.Cancel();
         Interlocked.Exchange(ref _changed, null)?.SetResult();
     }
 
