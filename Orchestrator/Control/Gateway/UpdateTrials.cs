@@ -17,7 +17,7 @@ internal static class UpdateTrials
         && revision == service.TemplateRevision && service.Spec.Update?.Order is null
         && GatewayOptions.Domains.IsSet(service.Spec);
 
-    /// <returns>zero if the version already serves, or if no task could take the requests meanwhile</returns>
+    /// <returns>zero if the version already serves, or if a trial could prolong an outage</returns>
     public static TimeSpan? Of(StateSnapshot state, ServiceTask task)
     {
         if (state.Service(task.ServiceId) is not { } service || !AppliesTo(service, task.Revision))
@@ -27,7 +27,7 @@ internal static class UpdateTrials
             .. tasks.Values.Where(one => one is { Status.Serves: true, Desired: <= TaskState.Complete })
                 .Select(one => one.Revision),
         ]);
-        if (serving.Count == 0 || serving.Contains(task.Revision))
+        if (serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null)
             return TimeSpan.Zero;
 
         // The trial counts against the deadline, most of which must remain for the start.

@@ -67,7 +67,7 @@ internal static class AffectedNodes
     {
         var (old, now) = (before.Task(new TaskId(id)), after.Task(new TaskId(id)));
         var unchanged = old is not null && now is not null
-            && old.Desired == now.Desired && old.Suspension == now.Suspension
+            && old.Desired == now.Desired && old.Suspension == now.Suspension && old.StartsAfter == now.StartsAfter
             && AssignmentDiff.IsAssigned(old) == AssignmentDiff.IsAssigned(now);
         return unchanged ? null : (now ?? old)?.NodeId;
     }

@@ -78,6 +78,7 @@ internal static class AssignmentDiff
             var task = tasks.GetValueOrDefault(key);
             var runsOn = task is not null && IsToStop(task) && isHeld(task.Id);
             var hasNews = outdated.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
+                || task?.StartsAfter != view.Tasks.GetValueOrDefault(key)?.StartsAfter
                 || (task?.Suspension is not null && runsOn != view.Held.Contains(key));
             held = runsOn ? held.Add(key) : held.Remove(key);
             if (task is null && told is not null)
@@ -206,6 +207,7 @@ internal static class AssignmentDiff
             NodeAddress = state.Node(node)?.Status.Address ?? "",
             Desired = task.Desired,
             Suspension = task.Suspension,
+            StartsAfter = task.StartsAfter,
             Known = task.Status,
             Template = spec.Template with
             {

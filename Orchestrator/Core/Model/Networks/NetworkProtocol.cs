@@ -250,6 +250,9 @@ public sealed record RoutedTask
     /// <summary>It <see cref="Serves"/> only because its node may resume it while no manager is reachable.</summary>
     [Key(15)] public bool IsSuspended { get; init; }
 
+    /// <summary>A replacement that may start, and so may become ready while no manager can report that.</summary>
+    [Key(16)] public bool IsTakingOver { get; init; }
+
     /// <summary>An attached container.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);
 }

@@ -207,6 +207,9 @@ public sealed record Assignment
     /// </summary>
     [Key(26)] public TimeSpan? Trial { get; init; }
 
+    /// <inheritdoc cref="ServiceTask.StartsAfter"/>
+    [Key(27)] public TaskId? StartsAfter { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

@@ -86,6 +86,7 @@ internal sealed class RouteChanges
             && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
             && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
             && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
+            && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
             && !PlannedOutages.Differ(before, after)
             && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
             && before.Status.Detected == after.Status.Detected

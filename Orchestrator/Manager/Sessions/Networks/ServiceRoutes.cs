@@ -100,6 +100,7 @@ internal sealed record ServiceRoutes
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
                 Serves = isLastResort ? Serves(task) || MayResume(task) : Serves(task) && RouteChanges.IsReached(node),
                 IsSuspended = MayResume(task) && !Serves(task),
+                IsTakingOver = isLastResort && IsTakingOver(task),
                 Ports = service is null || service.TemplateRevision == task.Revision
                     ? []
                     : OtherPorts(state.SpecOf(task).Endpoint?.Ports ?? [], service.IngressPorts),
@@ -158,6 +159,11 @@ internal sealed record ServiceRoutes
 
     public static bool IsWanted(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
 
+    public static bool IsTakingOver(ServiceTask task) => task is
+    {
+        IsReleased: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,
+    };
+
     private static RoutedService? RowOf(StateSnapshot state, Service service)
     {
         var networks = state.NetworksOf(service.Spec);
@@ -205,6 +211,7 @@ internal sealed record ServiceRoutes
 
     private static bool SaysSame(RoutedTask one, RoutedTask other) =>
         one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
+        && one.IsTakingOver == other.IsTakingOver
         && one.HttpPort == other.HttpPort && one.Revision == other.Revision && one.IsSuspended == other.IsSuspended
         && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
