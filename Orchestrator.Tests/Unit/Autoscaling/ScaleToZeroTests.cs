@@ -110,14 +110,29 @@ internal sealed class ScaleToZeroTests
     }
 
     [Test]
-    public void An_update_at_zero_completes_and_the_next_task_has_the_new_template()
+    public void An_update_at_zero_is_verified_with_one_task()
     {
         Sleep();
         _plane.UpdateService(_id, spec => spec, template: true);
         Run(10);
-        Assert.That((Replicas, Service.UpdateStatus?.State), Is.EqualTo((0UL, UpdateState.Completed)));
-        Wake();
+        Assert.That((Replicas, Service.UpdateStatus?.State), Is.EqualTo((1UL, UpdateState.Updating)));
         Assert.That(Wanted.Revision, Is.EqualTo(2));
+        _plane.Report(Wanted, TaskState.Running);
+        SecondsToZero();
+        Assert.That(Service.UpdateStatus?.State, Is.EqualTo(UpdateState.Completed));
+    }
+
+    [TestCase(FailureAction.Pause, UpdateState.Paused)]
+    [TestCase(FailureAction.Rollback, UpdateState.RollbackStarted)]
+    public void A_broken_update_at_zero_returns_to_the_working_template(FailureAction action, UpdateState expected)
+    {
+        Sleep();
+        _plane.UpdateService(_id, spec => spec with { Update = new UpdatePolicy { FailureAction = action } }, template: true);
+        _plane.Settle(); // the reconciler may see the update before the autoscaler does
+        Run(1);
+        _plane.Report(Wanted, TaskState.Failed);
+        Run(1);
+        Assert.That((Service.UpdateStatus?.State, Wanted.Revision), Is.EqualTo((expected, 1UL)));
     }
 
     [Test]
@@ -184,7 +199,7 @@ internal sealed class ScaleToZeroTests
         _plane.UpdateService(_id, spec => spec, template: true);
         Run(10);
         Wake();
-        Assert.That((TargetPorts.Of(State, Wanted), TargetPorts.DetectionOf(State, Wanted)), Is.EqualTo((0, PortDetection.Reported)));
+        Assert.That((TargetPorts.Of(State, Wanted), TargetPorts.DetectionOf(State, Wanted)), Is.EqualTo((0, PortDetection.Required)));
     }
 
     [Test]

@@ -19,6 +19,7 @@ public sealed class TaskStopTests
             "Preemptions", "NodeOccupants", "SchedulingController", // priorities and guarantees of queues
             "MemoryVictims", // the kernel would kill a task otherwise
             "DependencyController", // the gate has counted sidecars with their owner
+            "TaskEndpoints", // the user has deleted the pod
             "VolumeWrites", // the user has discarded the data
             "VolumeRecovery", // the task writes to an outdated copy
         ]));

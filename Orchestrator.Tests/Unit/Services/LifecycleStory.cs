@@ -16,7 +16,8 @@ namespace Orchestrator.Tests.Unit.Services;
 /// <item><c>image NAME [prepares=3] [fails|completes|rejects]=AFTER [says="out of memory"] [stops=2] [unready=true]</c>: what its tasks do, in seconds</item>
 /// <item><c>service NAME replicas=3 mode=global|job|global-job …</c>, <c>update NAME …</c>: see <see cref="LifecycleSettings"/>;
 /// <c>secret NAME</c> makes it, or its next version; <c>rollback NAME</c>, <c>promote NAME</c>, <c>abort NAME</c>, <c>remove NAME</c></item>
-/// <item><c>kill NAME.SLOT</c>: its process ends with an error</item>
+/// <item><c>kill NAME.SLOT</c>: its process ends with an error; <c>delete NAME.SLOT</c>: a user deletes the pod</item>
+/// <item><c>deploy NAME …</c>: an update that is part of a deployment</item>
 /// <item><c>fence NODE</c>: the node has stopped its exclusive tasks by itself, and says so</item>
 /// <item><c>leader</c>: another manager leads, and knows what is written only</item>
 /// <item><c>away SECONDS</c>: no manager leads, and time goes on; <c>run SECONDS</c>: all does what it does</item>
@@ -66,6 +67,8 @@ internal sealed class LifecycleStory
                 break;
             case ["remove", var name]: _plane.Apply(Change.Delete(_plane.State.Service(Id(name))!)); break;
             case ["kill", var name]: Kill(name); break;
+            case ["delete", var name]: Delete(name); break;
+            case ["deploy", var name, ..]: Deploy(_plane.State.Service(Id(name))!, settings); break;
             case ["fence", var node]: Fence(new NodeId(node)); break;
             case ["format", var format]: _plane.Propose(new Transaction { Format = int.Parse(format, CultureInfo.InvariantCulture) }); break;
             case ["leader"]: _plane.ChangeLeader(); break;
@@ -114,11 +117,17 @@ internal sealed class LifecycleStory
             _plane.Report(task, TaskState.Orphaned, "stopped by its node");
     }
 
-    private void Kill(string name)
-    {
-        var task = _plane.State.Tasks.Values.Single(task => NameOf(task) == name && task.Status.State == TaskState.Running);
-        _plane.Report(task, TaskState.Failed, "killed");
-    }
+    private void Deploy(Service service, (string Key, string Value)[] settings) =>
+        _plane.Apply([.. Revisions.Next(_plane.State, service, service with { Spec = Applied(settings, service.Spec) },
+            UpdateState.Updating, Revisions.InProgress, _plane.Now, isDeployment: true)]);
+
+    private void Kill(string name) => _plane.Report(Running(name), TaskState.Failed, "killed");
+
+    private void Delete(string name) =>
+        _plane.Apply(Change.Update(Running(name).Evicted(new Eviction { Reason = "deleted", At = _plane.Now })));
+
+    private ServiceTask Running(string name) =>
+        _plane.State.Tasks.Values.Single(task => NameOf(task) == name && task.Status.State == TaskState.Running);
 
     private void Run(DateTimeOffset until)
     {

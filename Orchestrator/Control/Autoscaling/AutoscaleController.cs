@@ -76,6 +76,8 @@ public sealed class AutoscaleController : IController
         if (!isNews)
             return new([], now + Interval);
         var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
+        if (decision is { Cause: ScalingCause.Request, To: > 0 } && state.AwaitsVerification(service))
+            message = "scaled from 0 to 1: an update is verified with one task";
         return new([Write(state, service, record, decision with { Message = message })], now + Interval);
     }
 

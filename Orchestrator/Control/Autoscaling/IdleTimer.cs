@@ -38,7 +38,7 @@ public sealed class IdleTimer
             _requestedAt = now;
         (_isRequested, _lookedAt, _revision) = (false, now, service.Revision);
         var isWanted = _requestedAt is { } at && now >= at && now - at < RequestLife;
-        if (isWanted || !ActivationOptions.ScalesToZero(service.Spec))
+        if (isWanted || state.AwaitsVerification(service) || !ActivationOptions.ScalesToZero(service.Spec))
         {
             _idleSince = null;
             return ZeroDemand.Wanted;

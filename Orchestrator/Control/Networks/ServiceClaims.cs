@@ -19,7 +19,10 @@ public static class ServiceClaims
         var own = state.In(wanted.Namespace);
         problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec)
             ?? RouteAdmission.Check(own, wanted)?.Message;
-        if (problem is not null || !PublishedPorts.TryChoose(state.Unscoped, wanted, out var ports, out problem)
+        var ports = state.Service(wanted.Id)?.IngressPorts ?? [];
+        if (problem is not null
+            || !(KeepsMovedPorts(own, wanted)
+                || PublishedPorts.TryChoose(state.Unscoped, wanted, out ports, out problem))
             || !TryFindAddresses(state, wanted, out var addresses, out problem))
             return false;
         if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, wanted.Id, addresses) is { } ingress)
@@ -41,6 +44,17 @@ public static class ServiceClaims
         return !growth.IsEmpty && StateStore.After(state, new Transaction { Changes = growth }, out _) is { } grown
             && TryAllocate(grown, wanted, out service, out problem);
     }
+
+    /// <summary>
+    /// A switched Kubernetes Service moves its ports before the specs follow, and names them after itself. An update
+    /// that changes no port must neither undo that nor fail because of it.
+    /// </summary>
+    private static bool KeepsMovedPorts(StateSnapshot state, Service wanted) =>
+        WorkloadUpdates.AppliesTo(wanted.Spec) && state.Service(wanted.Id) is { } stored
+        && (stored.Spec.Endpoint?.Ports ?? []).SequenceEqual(wanted.Spec.Endpoint?.Ports ?? [])
+        && (stored.IngressPorts.Any(port => state.Named(StoredKinds.ServiceNames, port.Name) is not null)
+            || (wanted.Spec.Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Ingress
+                && state.Claims.TryGetValue(Claim.Port(port), out var owner) && owner != wanted.Key));
 
     private static string? ProblemOfNetworks(StateSnapshot state, ServiceSpec spec)
     {

@@ -10,13 +10,15 @@ internal static class Replacement
         var successors = progress.Successors();
         foreach (var task in plan.Wanted)
         {
-            var isFollowed = progress.IsLeaving(task) && successors.ContainsKey(progress.SlotOf(task));
+            var isFollowed = progress.IsLeaving(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
+                && !progress.OutlastsRetry(task, next);
             if (isFollowed && (task.Status.State.IsTerminal() || NodeFitness.MustLeave(plan, task)))
                 plan.Desire(task, TaskState.Shutdown); // what is there to replace it is not made a second time
             else if (task.Status.State.IsTerminal())
                 AfterEnd(plan, progress, task);
-            else if (NodeFitness.MustLeave(plan, task) || task.Eviction is { Gentle: false }
-                || progress.IsGivenUp(task))
+            else if (progress.IsGivenUp(task)) // the working template need not wait for the failed one's delay
+                Replace(plan, progress, task, Move(task, plan.Now) with { NotBefore = plan.Now });
+            else if (NodeFitness.MustLeave(plan, task) || task.Eviction is { Gentle: false })
                 Replace(plan, progress, task, Move(task, plan.Now));
         }
     }
@@ -73,5 +75,6 @@ internal static class Replacement
     }
 
     internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
-        plan.Create(task.Place, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureAt(task) });
+        plan.Create(
+            task.Place, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });
 }

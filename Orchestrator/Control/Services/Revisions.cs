@@ -41,8 +41,10 @@ internal static class Revisions
     /// <param name="next">made from <paramref name="old"/>: another spec, and what belongs to that</param>
     /// <param name="begins">an update or a rollback, if there is anything to update</param>
     /// <param name="message">of that</param>
+    /// <param name="isDeployment">resumes an update that a failure has paused, and never promotes a canary</param>
     public static IEnumerable<Change> Next(
-        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now)
+        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now,
+        bool isDeployment = false)
     {
         next = next with
         {
@@ -54,7 +56,8 @@ internal static class Revisions
         };
         var same = TemplateIdentity.Find(state, old.Id, next.Spec);
         var template = same?.Number ?? revision.Number;
-        var goesOn = LeavesUpdateAlone(old, next, template);
+        var goesOn = LeavesUpdateAlone(old, next, template, isDeployment);
+        var continued = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
         // The way back leads past what failed, and past what replaced no task.
         var keepsWayBack = goesOn || old.UpdateStatus is { State: UpdateState.Paused, From: not null }
             || (begins == UpdateState.Updating && template == old.TemplateRevision && LeadsToOtherTasks(state, old));
@@ -67,7 +70,7 @@ internal static class Revisions
             PreviousRegistryAuth = state.Level < Formats.Images ? ""
                 : keepsWayBack ? old.PreviousRegistryAuth : old.RegistryAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
-            UpdateStatus = goesOn ? old.UpdateStatus : StatusAfter(state, old, next, template, begins, message, now),
+            UpdateStatus = goesOn ? continued : StatusAfter(state, old, next, template, begins, message, now),
         });
         yield return Change.Create(revision);
         if (same is not null)
@@ -75,6 +78,14 @@ internal static class Revisions
         foreach (var named in NamedBy(state, next.Spec))
             yield return named;
     }
+
+    /// <summary>Earlier failures no longer count. A canary stage stays, and its analysis starts again.</summary>
+    private static UpdateStatus? Resumed(UpdateStatus? status, DateTimeOffset now) => status switch
+    {
+        { State: UpdateState.Paused, HasFailed: true } or { State: UpdateState.RollbackPaused } =>
+            status with { State = UpdateState.Updating, StartedAt = now, HasFailed = false, Message = InProgress },
+        _ => status,
+    };
 
     private static UpdateStatus? StatusAfter(
         StateSnapshot state, Service old, Service next, ulong template, UpdateState begins, string message,
@@ -206,10 +217,10 @@ internal static class Revisions
     /// Another number of replicas, or another label, neither ends an update nor takes its way back. To go on with a
     /// paused one, users send the service again as it is. That must not promote a canary that is under analysis.
     /// </summary>
-    private static bool LeavesUpdateAlone(Service old, Service next, ulong template) =>
+    private static bool LeavesUpdateAlone(Service old, Service next, ulong template, bool isDeployment) =>
         old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true })
         && template == old.TemplateRevision
-        && (CanaryAnalysis.Applies(old)
+        && (isDeployment || CanaryAnalysis.Applies(old)
             || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions }));
 
     /// <summary>What the spec names must be there when it is stored.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Quotas;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
@@ -120,7 +121,7 @@ internal static class RollingUpdate
 
     private static void HandOver(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)
     {
-        if (progress.StaysBesideCanary(old))
+        if (progress.StaysBesideCanary(old) || progress.AwaitsProof(old, successor))
             return;
         if (successor.Status.CurrentState is TaskState.Running or TaskState.Complete
             || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)))
@@ -228,6 +229,10 @@ internal sealed class UpdateProgress
     /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
     private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
     private readonly bool _hasAllCanaries;
+    private readonly RolloutRetries? _retries;
+
+    /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
+    private readonly HashSet<TaskSlot>? _slotsDuringRetry;
     private bool? _isTried;
     private bool? _keepsOldTasks;
 
@@ -250,6 +255,10 @@ internal sealed class UpdateProgress
             : null;
         var isBack = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
         Policy = (isBack ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        if (_began is { } began && RolloutRetries.AppliesTo(service))
+            _retries = new RolloutRetries(plan, service, began, Monitor);
+        if (_retries is { IsRetrying: true })
+            _slotsDuringRetry = [.. NewSlots().Select(task => task.Place)];
         if (!CanaryAnalysis.Applies(service))
             return;
         _canaries = plan.Wanted.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.Place);
@@ -271,7 +280,18 @@ internal sealed class UpdateProgress
     /// </summary>
     public bool IsOutdated(ServiceTask task) =>
         task.Run == 0 && _status is not { IsPaused: true } && !_awaitsJob && !_upToDate.Is(task)
-        && !IsHeld(task) && !AwaitsAnalysis(task);
+        && !IsHeld(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
+
+    /// <summary>While a slot is retried, the remaining old tasks are restarted and moved as in a pause.</summary>
+    private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.Place) == false;
+
+    /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
+    public bool AwaitsProof(ServiceTask old, ServiceTask successor) =>
+        _retries is not null && IsOutdated(old) && !StopsFirst(old) && _retries.IsUnproven(successor);
+
+    /// <summary>The old task is restarted although it has a successor, which may be retried for minutes.</summary>
+    public bool OutlastsRetry(ServiceTask old, ServiceTask successor) =>
+        _slotsDuringRetry is not null && AwaitsProof(old, successor);
 
     /// <summary>
     /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
@@ -303,11 +323,11 @@ internal sealed class UpdateProgress
         || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
         || IsSingleWriter(leaving)
         || (!StaysBesideCanary(leaving) && UpdateOrder.StopFirst
-            == (Policy.Order ?? (IsOutdated(leaving) ? UpdateOrder.StopFirst : UpdateOrder.StartFirst)));
+            == (Policy.Order ?? (IsOutdated(leaving) ? DefaultOrder.Of(_service.Spec) : UpdateOrder.StartFirst)));
 
     /// <summary>
     /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,
-    /// to serve the other requests and to be compared with.
+    /// to serve the other requests and to be compared with, even if the service is scaled up meanwhile.
     /// </summary>
     public bool StaysBesideCanary(ServiceTask task) => task.Eviction is null && CanRunBesideCanary(task);
 
@@ -327,11 +347,12 @@ internal sealed class UpdateProgress
             : task.Place;
 
     /// <summary>Of two old tasks in a slot, this one stays: the other is the canary of an overtaken update.</summary>
-    public bool IsProven(ServiceTask task) => KeepsOldTasks && task.Revision == _status!.From;
+    public bool IsProven(ServiceTask task) => CanarySplit.IsCanaryStage(_service)
+        && CanarySplit.IsRequested(_service.Spec) && task.Revision == _status!.From;
 
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
         && CanarySplit.IsRequested(_service.Spec) && !Exclusiveness.IsOnePerSlot(_service.Spec)
-        && SlotCount <= _status!.Canary;
+        && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
     /// <summary>
     /// The template of a task in the place of another one, or in a new slot. While an update is paused the one that
@@ -341,13 +362,19 @@ internal sealed class UpdateProgress
     {
         _ when replaced is { Run: > 0 } =>
             _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision,
-        { From: { } before } when _awaitsJob => replaced?.Revision ?? before,
+        _ when replaced is not null && WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Is(replaced)
+            && !HasFailedNow(replaced) => IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision,
+        { From: { } before } when _awaitsJob || _slotsDuringRetry is not null => replaced?.Revision ?? before,
         { State: UpdateState.Paused, From: { } before } when replaced is null || HasFailedNow(replaced) => before,
         { State: UpdateState.Updating, Canary: > 0, From: { } before } when replaced is null => before,
         { State: UpdateState.Updating, Canary: > 0 } when replaced is not null => replaced.Revision,
         { IsPaused: true } when replaced is not null => replaced.Revision,
         _ => _service.TemplateRevision,
     };
+
+    /// <summary>A crash or a backup does not delete a pod, unlike an eviction or the loss of its node.</summary>
+    private bool IsRestartOfPod(ServiceTask task) => VolumeHolds.HasStopped(_plan.State, task)
+        || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
     /// <summary>Of the task that takes the place of one that is leaving.</summary>
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>
@@ -362,7 +389,7 @@ internal sealed class UpdateProgress
         if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
             || Restarts.IsLast(_plan.State, task) || AwaitsTurn(task))
             return false;
-        if (!task.Status.Serves)
+        if (!task.Status.Serves || _retries?.IsUnproven(task) == true)
             return true;
         var rest = Policy.Delay >= Trial || IsTried ? Policy.Delay : Trial;
         return IsNew(task) && task.RunningSince + rest is { } rested && IsAhead(rested);
@@ -397,11 +424,16 @@ internal sealed class UpdateProgress
     {
         if (_began is null || task.Revision != _service.TemplateRevision)
             return null;
-        // A task that was made before somebody sent the update again is waited for as well.
-        if ((IsNew(task) || task.Status.State < TaskState.Running) && HasFailed(task))
+        if (_retries?.FirstFailure(task) is { } first)
+            return _retries.IsExhausted(task, first) ? first : null;
+        // A task that was created before the update was resumed is waited for as well.
+        if ((IsNew(task) || !task.Status.State.IsTerminal()) && HasFailed(task))
             return task.Meta.UpdatedAt;
         return task.Restart?.UpdateFailedAt is { } before && before >= _began ? before : null;
     }
+
+    /// <summary>The <see cref="RestartRecord.UpdateFailedAt"/> of the task's replacement.</summary>
+    public DateTimeOffset? FailureToRecord(ServiceTask task) => _retries?.FirstFailure(task) ?? FailureAt(task);
 
     /// <summary>What becomes of the service when more failed than its policy bears; else nothing.</summary>
     public ImmutableArray<Change> Failure()
@@ -434,7 +466,9 @@ internal sealed class UpdateProgress
     private ServiceTask LastOf(ServiceTask[] failed)
     {
         var task = failed.MaxBy(FailureAt)!;
-        return HasFailed(task) ? task : _plan.Find(task.Restart!.Replaces) ?? task;
+        if (HasFailed(task) || task.Status.Restarts > 0 || task.Restart?.UpdateFailedAt is null)
+            return task;
+        return _plan.Find(task.Restart.Replaces) ?? task;
     }
 
     /// <summary>Slots that may get their new task before somebody has said that the first ones do well.</summary>
@@ -443,14 +477,17 @@ internal sealed class UpdateProgress
         : long.MaxValue;
 
     /// <summary>Its first tasks have run for as long as they are watched, and others are to wait.</summary>
-    private bool IsCanaryDone => _status is { IsUnderWay: true, Canary: > 0 and var most } && NewSlots() is var slots
-        && slots.Count >= (KeepsOldTasks ? SlotCount : most) && slots.All(task => task.Status.Serves
+    private bool IsCanaryDone => _status is { IsUnderWay: true, Canary: > 0 } && NewSlots() is var slots
+        && slots.Count >= CanaryCount && slots.All(task => task.Status.Serves
             && task.RunningSince + Monitor is { } watched && !IsAhead(watched));
+
+    private int CanaryCount => KeepsOldTasks ? Math.Min(SlotCount, _status!.Canary) : _status!.Canary;
 
     private int SlotCount => _plan.Wanted.DistinctBy(task => task.Place).Count();
 
-    private List<ServiceTask> NewSlots() => [.. _plan.Wanted
-        .Where(task => IsNew(task) && task.Revision == _service.TemplateRevision).DistinctBy(task => task.Place)];
+    /// <summary>Includes the canaries from before a resumption, which would otherwise add to their number.</summary>
+    private List<ServiceTask> NewSlots() => _began is null ? [] : [.. _plan.Wanted
+        .Where(task => task.Revision == _service.TemplateRevision).DistinctBy(task => task.Place)];
 
     /// <summary>Says that the update has come to its end; null while it has not, or there is nothing to say.</summary>
     public Change? End()
@@ -459,6 +496,11 @@ internal sealed class UpdateProgress
             return null;
         if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
             return null;
+        if (_retries is { IsRetrying: true })
+            return null;
+        var isUnverified = _plan.State.AwaitsVerification(_service);
+        if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
+            return null; // the autoscaler starts a task
         // Who was to follow has failed, and the update was to go on all the same.
         var failed = Failed();
         var stuck = Successors().Values.Where(task => Restarts.IsLast(_plan.State, task)).Concat(failed)
@@ -468,7 +510,7 @@ internal sealed class UpdateProgress
                 ? Becomes(_status with
                 {
                     State = UpdateState.Paused,
-                    Message = $"{(KeepsOldTasks ? SlotCount : _status.Canary)} of {_plan.Wanted.Length} tasks run the "
+                    Message = $"{CanaryCount} of {_plan.Wanted.Length} tasks run the "
                         + "new template, the others are waiting for promotion: swarmnet service promote "
                         + $"{_service.Spec.Name}{Namespaces.Flag(_service.Namespace)}, or abort",
                 })
@@ -485,6 +527,8 @@ internal sealed class UpdateProgress
             : _status.Message.StartsWith(CanaryAnalysis.PromotedPrefix, StringComparison.Ordinal)
                 ? $": {_status.Message}"
             : "";
+        if (isUnverified)
+            why = ", but was not verified: the namespace's quota allows no task";
         return Becomes(_status with { State = state, CompletedAt = _plan.Now, Message = message + why });
     }
 

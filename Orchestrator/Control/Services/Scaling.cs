@@ -24,6 +24,8 @@ internal static class Scaling
             ShrinkInOrder(plan, slots, replicas);
         else if (KeepsNumbers(plan, service))
             Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
+        else if (replicas > 0 && slots.Count > replicas && CanaryScaling.Applies(service))
+            Shrink(plan, CanaryScaling.Surplus(service, Victims(slots, slots.Count), replicas));
         else
             Shrink(plan, Victims(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
     }
@@ -73,6 +75,7 @@ internal static class Scaling
         var best = slot
             .OrderByDescending(task => task.Status.State == task.Goal)
             .ThenByDescending(task => task.Status.State == TaskState.Running)
+            .ThenByDescending(task => task.Status.Serves)
             .ThenByDescending(progress.IsProven)
             .ThenByDescending(task => task.Revision)
             .ThenBy(task => task.Meta.CreatedAt)

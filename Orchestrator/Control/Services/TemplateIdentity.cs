@@ -30,13 +30,24 @@ internal static class TemplateIdentity
     }
 
     /// <summary>
-    /// Tasks of both do the same: they differ at most in where they may be, and in when they restart.
+    /// Tasks of both do the same: they differ at most in placement, restart policy and DNS aliases, and those of a
+    /// Kubernetes workload in the ports of the routing mesh, which belong to its Services.
     /// </summary>
     public static bool RunAlike(ServiceSpec one, ServiceSpec other) =>
         Canonical(WithoutPolicies(one)).AsSpan().SequenceEqual(Canonical(WithoutPolicies(other)));
 
-    private static ServiceSpec WithoutPolicies(ServiceSpec spec) =>
-        spec with { Template = spec.Template with { Placement = null, Restart = null } };
+    private static ServiceSpec WithoutPolicies(ServiceSpec spec) => spec with
+    {
+        Template = spec.Template with
+        {
+            Placement = null,
+            Restart = null,
+            Networks = [.. spec.Template.Networks.Select(joined => joined with { Aliases = [] })],
+        },
+        Endpoint = spec.Endpoint is { } endpoint && WorkloadUpdates.AppliesTo(spec)
+            ? endpoint with { Ports = endpoint.Ports.RemoveAll(port => port.Mode == PublishMode.Ingress) }
+            : spec.Endpoint,
+    };
 
     /// <summary>All other labels of a service are not its tasks' business.</summary>
     public static bool IsOfTasks(string label) => ServiceOptions.Find(label) is { ReplacesTasks: true };

@@ -11,7 +11,7 @@ internal sealed class UpToDate(StateSnapshot state, Service service)
 {
     private readonly Dictionary<ulong, bool> _runAlike = [];
 
-    public bool Is(ServiceTask task) => task.Revision == service.TemplateRevision
+    public bool Is(ServiceTask task) => task.Revision == service.TemplateRevision || AwaitsDeletion(task)
         || (RunsAlike(task) && (task.Status.State.IsTerminal() || (task.NodeId is { } id && state.Node(id) is { } node
             && PlacementFit.Allows(node, service.Spec))));
 
@@ -22,11 +22,25 @@ internal sealed class UpToDate(StateSnapshot state, Service service)
         state.Service(task.ServiceId) is { } service && service.TemplateRevision != task.Revision
         && new UpToDate(state, service).RunsAlike(task) && PlacementFit.Allows(node, service.Spec);
 
+    /// <summary>With the strategy OnDelete, only a forced update replaces pods.</summary>
+    private bool AwaitsDeletion(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)
+        && state.SpecOf(task).Template.ForceUpdate >= service.Spec.Template.ForceUpdate;
+
     private bool RunsAlike(ServiceTask task)
     {
         if (!_runAlike.TryGetValue(task.Revision, out var runsAlike))
             _runAlike.Add(task.Revision, runsAlike = state.Revision(service.Id, service.TemplateRevision) is { } newest
-                && TemplateIdentity.RunAlike(state.SpecOf(task), newest.Spec));
+                && TemplateIdentity.RunAlike(state.SpecOf(task), newest.Spec)
+                && Attachments(state.SpecOf(task)).SequenceEqual(Attachments(newest.Spec)));
         return runsAlike;
     }
+
+    /// <summary>
+    /// What is fixed when a container is created: its overlays, which may depend on its ports, and its aliases on the
+    /// engine's own networks.
+    /// </summary>
+    private IEnumerable<string> Attachments(ServiceSpec spec) => spec.Template.Networks
+        .Where(joined => state.Network(new NetworkId(joined.Network))?.Spec.Driver != NetworkSpec.Overlay)
+        .SelectMany(joined => joined.Aliases.Prepend(joined.Network))
+        .Concat(state.NetworksOf(spec).Select(network => network.Id.Value));
 }

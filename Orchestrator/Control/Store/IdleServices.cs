@@ -9,4 +9,9 @@ public static class IdleServices
     public static bool IsIdle(this StateSnapshot state, Service service) =>
         state.PolicyOf(service) is not null && ActivationOptions.ScalesToZero(service.Spec)
         && state.ReplicasOf(service) == 0;
+
+    /// <summary>An idle service has a new template, which one task must try before the update completes.</summary>
+    public static bool AwaitsVerification(this StateSnapshot state, Service service) =>
+        service.UpdateStatus is { State: UpdateState.Updating, From: { } from } && from != service.TemplateRevision
+        && state.IsIdle(service);
 }

@@ -307,25 +307,32 @@ internal sealed partial class NetworkWork : IDisposable
     /// <summary>A steady UDP sender would otherwise keep a service or port that its name no longer leads to.</summary>
     private async Task ResetChangedNamesAsync(NetworkView view, CancellationToken ct)
     {
-        if (ReferenceEquals(_rotation?.Names, view.Names))
+        if (ReferenceEquals(_rotation?.Names, view.Names) && ReferenceEquals(_rotation.Services, view.Services))
             return;
         var changed = AddressesOf((_rotation ?? view).Names.Values
             .Where(old => _rotation is null || view.Names.GetValueOrDefault(old.Id) is not { } now
                 || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
                 || !now.Spec.Ports.SequenceEqual(old.Spec.Ports))
             .Select(name => name.Address).OfType<NetworkAddress>());
-        if (changed.Count == 0)
+        // The pods of a Kubernetes workload keep running when it loses a published port.
+        var ports = (_rotation ?? view).Services.Values
+            .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
+            .ToHashSet();
+        if (changed.Count == 0 && ports.Count == 0)
             return;
         try
         {
             foreach (var family in Conntrack.Families(_settings.HasIpv6))
-                await _flows.ResetUdpAsync(family, changed, ct);
+                await _flows.ResetUdpAsync(family, changed, ports, ct);
         }
         catch (NetworkException e)
         {
             ClientsStay(_logger, e.Message);
         }
     }
+
+    private static IEnumerable<uint> UdpPorts(RoutedService? service) =>
+        (service?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Udp).Select(port => port.Published);
 
     private bool HaveTasksLeft(NetworkView view) => _rotation is null || !_rotation.Tasks.Values.All(task =>
         view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));

@@ -130,6 +130,10 @@ internal static class DocumentedRoutes
         {
             Parameters = [ServiceId], Response = RouteBody.Of(WireJson.Default.ServiceExplanationDto), Errors = [404],
         },
+        new("POST /swarmnet/v1/tasks/{id}/replace", "replaceTask", "Stop a task, which its service then replaces")
+        {
+            Parameters = [new("id", "ID of the task.")], Errors = [404, 409],
+        },
         new("GET /swarmnet/v1/explain/tasks/{id}", "explainTask", "Explain the placement of a task")
         {
             Parameters = [new("id", "ID or ID prefix of the task, or a name such as `web.1`.")],

@@ -15,6 +15,9 @@ internal static class TaskClient
     public static Task<TaskDto> GetTaskAsync(this ApiClient api, string id, CancellationToken ct) =>
         api.GetAsync(ApiQuery.Path("tasks", id), () => WireJson.Default.TaskDto, ct);
 
+    public static Task ReplaceTaskAsync(this ApiClient api, string id, CancellationToken ct) =>
+        api.PostAsync($"{ApiQuery.Path("swarmnet/v1/tasks", id)}/replace", null, ct);
+
     public static Task<UsageDto> GetUsageAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync("/swarmnet/v1/usage", () => WireJson.Default.UsageDto, ct);
 }

@@ -35,7 +35,7 @@ internal static class WorkloadSchema
             Use("progressDeadlineSeconds", "int", "swarmnet.update-deadline"),
             Refuse("paused", "a changed template is always rolled out")),
         new("UpdateStrategy",
-            Use("type", "RollingUpdate|Recreate|OnDelete", "Recreate replaces all tasks at once; OnDelete is refused"),
+            Use("type", "RollingUpdate|Recreate|OnDelete", "Recreate replaces all pods at once, OnDelete none"),
             Use("rollingUpdate", "RollingUpdate")),
         new("RollingUpdate",
             Use("maxSurge", "text", "start-first in batches of this size, unless two pods cannot run side by side"),

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
@@ -42,6 +43,7 @@ internal sealed class NodePorts
         if (service.Backends.Length > 1)
             type.Error("a published port leads to one workload, but the Service selects "
                 + string.Join(" and ", service.Backends.Select(backend => backend.Source.Name)));
+        var entries = new List<string>();
         foreach (var port in service.Ports)
         {
             var nodePort = port.Field["nodePort"];
@@ -50,6 +52,8 @@ internal sealed class NodePorts
             var isPublished = nodePort.Number > 0 && Take(PortNumbers.Of(nodePort), nodePort.Error, "");
             if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
                 isPublished |= Take(port.Port, port.Field.Warn, ", so another one is published: see service ls");
+            if (!isPublished)
+                entries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
             if (!isPublished && !backend.Ports.Contains(Config(0)))
                 backend.Ports.Add(Config(0));
             if (service.Name.Spec.BySource)
@@ -63,6 +67,7 @@ internal sealed class NodePorts
                     return false;
                 }
                 backend.Ports.Add(Config(number));
+                entries.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
                 return true;
             }
 
@@ -72,5 +77,9 @@ internal sealed class NodePorts
                 PublishMode = "ingress",
             };
         }
+        var name = service.Name.Spec;
+        if (entries.Count > 0)
+            name.Labels = name.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
+                .SetItem(RolloutLabels.Published, string.Join(',', entries));
     }
 }

@@ -82,9 +82,10 @@ internal static class WorkloadModes
         };
         if (strategy["type"].Text == "Recreate")
             return update with { Parallelism = 0 };
-        if (strategy["type"].Text == "OnDelete")
-            strategy["type"].Error("OnDelete is not supported: a changed template is always rolled out. Use "
-                + "RollingUpdate, and the annotation swarmnet.update-canary to pause after the first pod");
+        if (strategy["type"].Text == "OnDelete" && isDeployment)
+            strategy["type"].Error("OnDelete is only for a StatefulSet or DaemonSet: use RollingUpdate or Recreate");
+        else if (strategy["type"].Text == "OnDelete")
+            workload.Options.Set(RolloutLabels.OnDelete, "true", strategy);
         var (rolling, replicas) = (strategy["rollingUpdate"], workload.Replicas);
         var surge = Quantity.Share(rolling["maxSurge"], replicas, roundsUp: true, isDeployment ? "25%" : "0");
         var unavailable = Quantity.Share(rolling["maxUnavailable"], replicas, false, isDeployment ? "25%" : "1");

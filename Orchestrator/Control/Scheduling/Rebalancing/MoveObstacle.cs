@@ -1,4 +1,5 @@
 using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
@@ -65,7 +66,8 @@ internal static class MoveObstacle
             return task.Status.State.HoldsResources() && IsOnReadyNode(state, task) ? "some tasks are stopping" : null;
         if (task.Eviction is not null)
             return "some tasks are being moved";
-        if (task.Revision != service.TemplateRevision)
+        if (task.Revision != service.TemplateRevision
+            && !TemplateIdentity.RunAlike(state.SpecOf(task), service.Spec))
             return "an update is in progress";
         return task.Status.State is TaskState.Running or TaskState.Complete ? null : "not all tasks are running";
     }

@@ -61,12 +61,17 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         var id = Find(manager.State, http.RouteText("id")).Id;
         var version = http.ObjectVersion("service name");
         var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
-        await manager.UntilAcceptedAsync(
-            state => Find(state, id) is var stored && stored.Meta.Version == version
-                ? ServiceNameWrites.Update(
-                    state, stored, ServiceNameMapper.Read(state, request), manager.Time.GetUtcNow())
-                : throw ApiException.OutOfSequence(),
-            http.RequestAborted);
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var stored = Find(state, id);
+            if (stored.Meta.Version != version)
+                throw ApiException.OutOfSequence();
+            var (spec, now) = (ServiceNameMapper.Read(state, request), manager.Time.GetUtcNow());
+            var handover = PortHandover.Of(state, stored, spec, now);
+            if (!handover.IsEmpty)
+                manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
+            return ServiceNameWrites.Update(state, stored, spec, now).Concat(handover);
+        }, http.RequestAborted);
         await ShowAsync(http, StatusCodes.Status200OK, manager.State, id);
     }
 

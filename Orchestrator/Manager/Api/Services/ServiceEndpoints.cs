@@ -90,7 +90,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
             AutoscaleRequests.KeepCount(body, before, stored);
             var spec = ServiceSpecMapper.Read(body);
             var warnings = await ServiceWrites.UpdateAsync(
-                manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted);
+                manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy"));
+            warnings = [.. warnings, .. KeptPodWarnings.Of(manager.State, stored)];
             warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec)];
             answer.Warnings = PluginReviews.Join(
                 SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);

@@ -47,7 +47,10 @@ internal static class ServiceWrites
         var id = ServiceId.From(manager.Ids.Next());
         if (spec.Name.Length == 0)
             spec = spec with { Name = GeneratedNames.Of(id.Value) };
-        spec = spec with { Namespace = manager.Namespace };
+        spec = spec with
+        {
+            Namespace = manager.Namespace, HasAutomaticOrder = manager.State.Level >= Formats.DataSafety,
+        };
         SpecValidator.Check(spec);
         spec = ImageCatalog.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);
         RequireLevel(manager, spec);
@@ -73,6 +76,8 @@ internal static class ServiceWrites
         if (spec.Mode.Kind != ModeKind.Replicated)
             ClusterLevel.Require(manager, Formats.Lifecycle, "global services and jobs");
         OptionSupport.Require(manager, spec);
+        if (WorkloadUpdates.IsOnDelete(spec))
+            ClusterLevel.Require(manager, Formats.DataSafety, "workloads with the update strategy OnDelete");
         if (spec.MatchesEitherDay)
             ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
         if (spec.Template.Container.NoNewPrivileges)
@@ -121,7 +126,7 @@ internal static class ServiceWrites
     /// <param name="authOf">the credentials for the image's registry, of what is stored</param>
     public static Task<IReadOnlyList<string>> UpdateAsync(
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
-        CancellationToken ct)
+        CancellationToken ct, bool isDeployment = false)
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
@@ -129,7 +134,7 @@ internal static class ServiceWrites
         return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec) with
         {
             RegistryAuth = authOf(old),
-        }, UpdateState.Updating, Revisions.InProgress, ct);
+        }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
     }
 
     /// <summary>An update that somebody else than a person asks for.</summary>
@@ -189,7 +194,32 @@ internal static class ServiceWrites
                 ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
             hazards = [.. ExposureWarnings.Of(before, state), .. StartFirstWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
-        }, UpdateState.RollbackStarted, Revisions.AskedFor, ct);
+        }, UpdateState.RollbackStarted, Revisions.AskedFor, isDeployment: false, ct);
+        return [.. hazards, .. warnings];
+    }
+
+    /// <summary>Rolls a service back to a spec from its stack's history, or creates it again.</summary>
+    /// <param name="recordedAuth">used unless the service has newer credentials for the spec's registry</param>
+    public static async Task<IReadOnlyList<string>> RestoreAsync(
+        ManagerContext manager, Func<StateSnapshot, ServiceSpec> specOf, string recordedAuth, CancellationToken ct)
+    {
+        var id = ServiceId.From(manager.Ids.Next());
+        string[] hazards = [];
+        var warnings = await manager.UntilAcceptedAsync(state =>
+        {
+            var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
+            RequireLevel(manager, spec);
+            hazards = [.. ExposureWarnings.Of(spec, state), .. StartFirstWarnings.Of(spec)];
+            if (state.ServiceNamed(spec.Name) is not { } old)
+                return Creation(
+                    state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });
+            if (spec.Mode.Kind != old.Spec.Mode.Kind)
+                throw ApiException.Conflict($"service {spec.Name} had another mode, which cannot be changed: first "
+                    + $"run swarmnet service rm {spec.Name}");
+            var auth = Revisions.AuthFor(spec, old);
+            var next = old with { Spec = spec, RegistryAuth = auth.Length > 0 ? auth : recordedAuth };
+            return Following(state, old, next, UpdateState.RollbackStarted, Revisions.AskedFor, now);
+        }, ct);
         return [.. hazards, .. warnings];
     }
 
@@ -230,18 +260,20 @@ internal static class ServiceWrites
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = ImageCatalog.Pin(state, spec, old.Spec);
-        spec = JobSchedule.WithMeaning(spec, old.Spec);
+        spec = DefaultOrder.Inherit(JobSchedule.WithMeaning(spec, old.Spec), old.Spec);
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }
 
     private static IEnumerable<Change> Following(
-        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now)
+        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now,
+        bool isDeployment = false)
     {
         if (JobRuns.InTheWay(old, next.Spec) is { } run)
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckRing(next, state);
-        return Revisions.Next(state, old, Connected(state, next, now, out var more), begins, message, now).Concat(more);
+        return Revisions.Next(state, old, Connected(state, next, now, out var more), begins, message, now, isDeployment)
+            .Concat(more);
     }
 
     private static ServiceRevision Kept(StateSnapshot state, Service service, ulong number) =>
@@ -255,13 +287,13 @@ internal static class ServiceWrites
     /// </summary>
     private static Task<IReadOnlyList<string>> ReplaceAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
-        UpdateState begins, string message, CancellationToken ct) =>
+        UpdateState begins, string message, bool isDeployment, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state =>
         {
             var old = Lookups.Service(state, target.Name);
             if (old.Meta.Version != target.Version)
                 throw ApiException.OutOfSequence();
-            return Following(state, old, change(state, old), begins, message, manager.Time.GetUtcNow());
+            return Following(state, old, change(state, old), begins, message, manager.Time.GetUtcNow(), isDeployment);
         }, ct);
 }
 

@@ -2,11 +2,14 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Tasks;
 
@@ -16,6 +19,7 @@ internal sealed class TaskEndpoints(ApiContext context)
     {
         routes.MapGet("/tasks", ListAsync).Requires(Verb.Read, "task");
         routes.MapGet("/tasks/{id}", InspectAsync).Requires(Verb.Read, "task");
+        routes.MapPost("/swarmnet/v1/tasks/{id}/replace", ReplaceAsync).Requires(Verb.Update, "service");
     }
 
     private Task ListAsync(HttpContext http)
@@ -45,5 +49,23 @@ internal sealed class TaskEndpoints(ApiContext context)
         var state = context.RequireManager(http).State;
         var task = Lookups.Task(state, http.RouteText("id"));
         return Respond.JsonAsync(http, new TaskMapper(state).Write(task), WireJson.Default.TaskDto);
+    }
+
+    /// <summary>Like the deletion of a pod in Kubernetes, this ignores disruption budgets.</summary>
+    private async Task ReplaceAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var task = Lookups.Task(state, http.RouteText("id"));
+            ServicePrivileges.RequireToEnter(manager, state, task);
+            if (Restarts.IsLast(state, task))
+                throw ApiException.Conflict($"task {state.NameOf(task)} has ended, and is not restarted");
+            if (task.Desired > TaskState.Complete)
+                return [];
+            var eviction = new Eviction { Reason = "deleted by a user", At = manager.Time.GetUtcNow() };
+            return [Change.Update(task.Evicted(eviction))];
+        }, http.RequestAborted);
+        await Respond.EmptyAsync(http);
     }
 }

@@ -55,12 +55,14 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimePr
         return inUse;
     }
 
-    /// <summary>The next datagram to one of these virtual addresses is translated by the current rules.</summary>
+    /// <summary>The next datagram to one of these virtual addresses or published ports follows the current rules.</summary>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
-    internal async Task ResetUdpAsync(string family, IReadOnlySet<IPAddress> destinations, CancellationToken ct)
+    internal async Task ResetUdpAsync(
+        string family, IReadOnlySet<IPAddress> destinations, IReadOnlySet<uint> ports, CancellationToken ct)
     {
         var flows = await _table.ListAsync(family, ct);
-        await _table.DeleteAsync(
-            family, [.. flows.Where(flow => flow.IsUdp && destinations.Contains(flow.Destination))], ct);
+        var changed = flows.Where(flow => flow.IsUdp && (destinations.Contains(flow.Destination)
+            || (ports.Contains(flow.Port) && OverlayAddresses.IsEntry(flow.Destination))));
+        await _table.DeleteAsync(family, [.. changed], ct);
     }
 }

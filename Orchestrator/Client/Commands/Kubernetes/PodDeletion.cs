@@ -1,0 +1,20 @@
+using Orchestrator.Client.Commands.Tasks;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>Deletes one pod of a workload, which then replaces it.</summary>
+internal static class PodDeletion
+{
+    /// <returns>false if there is no such pod</returns>
+    public static async Task<bool> TryAsync(Invocation run, KubeName name, bool isDryRun, CancellationToken ct)
+    {
+        if (KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name) is not { } pod)
+            return false;
+        // Only a StatefulSet's alias stays unique: otherwise a repeated command could reach another stack's Pod.
+        if (pod.Name != name && pod.TaskName is null)
+            return false;
+        if (!isDryRun)
+            await run.Api.ReplaceTaskAsync(pod.Id, ct);
+        return true;
+    }
+}

@@ -1,0 +1,44 @@
+using Orchestrator.Control.Traffic;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Chooses the slots to remove while a service has canaries, so that both revisions keep serving.</summary>
+internal static class CanaryScaling
+{
+    /// <summary>Includes a promotion and a rollback, which remove the extra slot of the canary stage.</summary>
+    public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
+        || service.UpdateStatus is { State: UpdateState.RollbackStarted }
+        || (service.UpdateStatus is { State: UpdateState.Updating } && CanarySplit.IsRequested(service.Spec));
+
+    /// <param name="tasks">all wanted tasks, in the order in which their slots would usually be removed</param>
+    /// <param name="replicas">at least 1</param>
+    public static HashSet<int> Surplus(Service service, IEnumerable<ServiceTask> tasks, int replicas)
+    {
+        var slots = tasks.GroupBy(task => task.Slot).Reverse()
+            .OrderByDescending(slot => slot.Any(task => task.Status.Serves)).ToList();
+        if (!CanarySplit.IsCanaryStage(service))
+            return After(replicas, slots.OrderByDescending(ServesNew));
+        if (service.UpdateStatus!.HasFailed)
+            return After(replicas, slots.OrderByDescending(ServesOld));
+
+        var old = slots.Where(slot => !slot.All(IsNew))
+            .OrderByDescending(ServesOld).ThenByDescending(HasCanary).FirstOrDefault();
+        // A share of requests needs both revisions, so an old task stays in addition if the canaries fill the count.
+        var needsExtra = old is not null && !HasCanary(old) && slots.Count(HasCanary) >= replicas
+            && CanarySplit.IsRequested(service.Spec) && !Exclusiveness.IsOnePerSlot(service.Spec);
+        return After(
+            needsExtra ? replicas + 1 : replicas,
+            slots.OrderByDescending(slot => slot == old).ThenByDescending(HasCanary));
+
+        bool IsNew(ServiceTask task) => task.Revision == service.TemplateRevision;
+
+        bool HasCanary(IEnumerable<ServiceTask> slot) => slot.Any(IsNew);
+
+        bool ServesNew(IEnumerable<ServiceTask> slot) => slot.Any(task => IsNew(task) && task.Status.Serves);
+
+        bool ServesOld(IEnumerable<ServiceTask> slot) => slot.Any(task => !IsNew(task) && task.Status.Serves);
+    }
+
+    private static HashSet<int> After(int kept, IEnumerable<IGrouping<int, ServiceTask>> slots) =>
+        [.. slots.Skip(kept).Select(slot => slot.Key)];
+}

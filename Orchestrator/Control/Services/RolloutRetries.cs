@@ -1,0 +1,68 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// The update of a Kubernetes workload retries a failed pod until the update deadline. Meanwhile no further slot gets
+/// the new template. A slot's first failure is passed on in <see cref="RestartRecord.UpdateFailedAt"/>.
+/// </summary>
+/// <param name="began">the start of the update</param>
+/// <param name="monitor">how long a pod must be ready to count as working</param>
+internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset began, TimeSpan monitor)
+{
+    private bool? _isRetrying;
+    private bool? _hasStablePod;
+
+    /// <summary>A slot has failed and has not recovered yet.</summary>
+    public bool IsRetrying =>
+        _isRetrying ??= plan.Wanted.Any(task => FirstFailure(task) is not null && !IsStable(task));
+
+    private bool HasStablePod => _hasStablePod ??= plan.Wanted.Any(task => IsUpdated(task) && IsStable(task));
+
+    /// <summary>Canaries and other failure policies are the user's own choice of what a failure means.</summary>
+    public static bool AppliesTo(Service service) => WorkloadUpdates.AppliesTo(service.Spec)
+        && service.UpdateStatus is { State: UpdateState.Updating, Canary: 0 }
+        && service.Spec.Update is null or { FailureAction: null or FailureAction.Pause, MaxFailureRatio: 0 };
+
+    /// <summary>The first pods of an update, and retried ones, replace no old pod until they are stable.</summary>
+    public bool IsUnproven(ServiceTask task) =>
+        IsUpdated(task) && (FirstFailure(task) is not null || !HasStablePod) && !IsStable(task);
+
+    /// <returns>null if no pod of the update has failed in the task's slot</returns>
+    public DateTimeOffset? FirstFailure(ServiceTask task)
+    {
+        if (!IsUpdated(task))
+            return null;
+        if (task.Restart?.UpdateFailedAt is { } earlier && earlier >= began)
+            return earlier;
+        // A pod that restarts in place never ends.
+        if (task.Status.Restarts > 0)
+        {
+            var started = task.RunningSince ?? task.Meta.CreatedAt;
+            return started > began ? started : began;
+        }
+        return task.Status.State is TaskState.Failed or TaskState.Rejected or TaskState.Complete
+            ? task.Meta.UpdatedAt
+            : null;
+    }
+
+    /// <summary>The slot's retries have come to an end without a ready pod.</summary>
+    public bool IsExhausted(ServiceTask task, DateTimeOffset firstFailure) =>
+        task is { Status.Serves: false, Suspension: null } && (Restarts.IsLast(plan.State, task)
+            || HasPassed(firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));
+
+    private bool IsUpdated(ServiceTask task) => task.Revision == service.TemplateRevision;
+
+    private bool IsStable(ServiceTask task)
+    {
+        var since = task.Status.Restarts > 0 ? task.Meta.UpdatedAt : task.RunningSince ?? task.Meta.UpdatedAt;
+        return task.Status.Serves && HasPassed(since + monitor);
+    }
+
+    private bool HasPassed(DateTimeOffset moment)
+    {
+        if (moment > plan.Now)
+            plan.WakeAt(moment);
+        return moment <= plan.Now;
+    }
+}

@@ -1,0 +1,67 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.ServiceNames;
+
+/// <summary>
+/// Moves the published ports of a Kubernetes Service in the transaction that switches it to another workload, so that
+/// they are never closed and keep their numbers. Only the allocation moves: the deployment then updates both specs, in
+/// any order. Pure.
+/// </summary>
+internal static class PortHandover
+{
+    /// <param name="state">the view of the name's namespace</param>
+    public static ImmutableArray<Change> Of(
+        StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, DateTimeOffset now)
+    {
+        if (WorkloadOf(state, stored.Spec) is not { } old || WorkloadOf(state, next) is not { } to || old.Id == to.Id)
+            return [];
+        var (kept, gained) = (old.IngressPorts, to.IngressPorts);
+        foreach (var port in next.Ports)
+        {
+            var moved = kept.RemoveAll(one => one.Protocol != port.Protocol || !Publishes(next, one.Published, port));
+            if (Publishes(next, 0, port)
+                && ChosenPort(state, stored, old with { IngressPorts = kept }, port) is { } own)
+                moved = moved.Add(own);
+            kept = kept.RemoveRange(moved);
+            gained = gained.AddRange(
+                moved.Select(one => one with { Name = next.Name, Target = (uint)port.TargetPort }));
+        }
+        if (kept.Length == old.IngressPorts.Length)
+            return [];
+        return
+        [
+            Change.Update(old with { Meta = old.Meta.Touched(now), IngressPorts = kept }),
+            Change.Update(to with { Meta = to.Meta.Touched(now), IngressPorts = gained }),
+        ];
+    }
+
+    private static Service? WorkloadOf(StateSnapshot state, ServiceNameSpec name) =>
+        name.Services is [var only] && state.ServiceNamed(only) is { } service
+        && WorkloadUpdates.AppliesTo(service.Spec)
+        && service.VirtualAddresses.Any(address => address.Network == name.Network)
+            ? service
+            : null;
+
+    private static bool Publishes(ServiceNameSpec name, uint published, MappedPort port) =>
+        name.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
+            .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiWords.Of(port.Protocol)));
+
+    /// <summary>The port whose number the managers chose, unless another Service of the workload shares it.</summary>
+    private static PortConfig? ChosenPort(
+        StateSnapshot state, ServiceNameRecord name, Service workload, MappedPort port)
+    {
+        var target = name.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port)
+            ?.TargetPort;
+        var chosen = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
+            .Where(one => one.Protocol == port.Protocol && one.Target == target).ToList();
+        if (chosen.Find(one => one.Name == name.Spec.Name) is { } brought)
+            return brought;
+        var isShared = state.All(StoredKinds.ServiceNames).Values.Any(other =>
+            other.Id != name.Id && WorkloadOf(state, other.Spec)?.Id == workload.Id
+            && !chosen.Exists(one => one.Name == other.Spec.Name) && other.Spec.Ports.Any(
+                one => one.Protocol == port.Protocol && one.TargetPort == target && Publishes(other.Spec, 0, one)));
+        return isShared ? null : chosen.Find(one => one.Name.Length == 0);
+    }
+}

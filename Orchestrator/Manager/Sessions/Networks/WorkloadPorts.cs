@@ -1,0 +1,39 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>The pods of a Kubernetes workload keep running when its published ports change. Pure.</summary>
+internal static class WorkloadPorts
+{
+    /// <summary>The ports that lead to a task of an older revision; the first entry for a port counts.</summary>
+    public static ImmutableArray<PortConfig> Of(StateSnapshot state, ServiceTask task, Service service)
+    {
+        if (!WorkloadUpdates.AppliesTo(service.Spec))
+            return state.SpecOf(task).Endpoint?.Ports ?? [];
+        // An update may change the program and its target port together.
+        if (service.UpdateStatus is { From: { } before } and ({ IsUnderWay: true } or { IsPaused: true })
+            && state.Revision(service.Id, before)?.Spec.Endpoint is { } endpoint)
+            return endpoint.Ports.AddRange(service.IngressPorts);
+        return service.IngressPorts;
+    }
+
+    /// <summary>Connections through a port that has moved to another workload still need the routes to the pods.
+    /// </summary>
+    public static bool MayHaveClients(StateSnapshot state, Service? service) =>
+        service is not null && WorkloadUpdates.AppliesTo(service.Spec) && state.RevisionsOf(service.Id).Any(
+            revision => revision.Spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true);
+
+    /// <summary>Leaves out the IPv6 addresses that a task did not get, because it started without a port.</summary>
+    public static ImmutableArray<NetworkAddress> Reachable(
+        StateSnapshot state, ServiceTask task, Service? service, ImmutableArray<NetworkAddress> addresses)
+    {
+        if (service is not { IngressPorts.IsEmpty: false } || !WorkloadUpdates.AppliesTo(service.Spec)
+            || state.SpecOf(task).Endpoint is { Ports.IsEmpty: false })
+            return addresses;
+        return
+        [
+            .. addresses.Select(address =>
+                state.Network(address.Network) is { Spec.Ipv6: true } ? address : address with { Address6 = "" }),
+        ];
+    }
+}
