@@ -86,6 +86,7 @@ spec:
       subdomain: db
       shareProcessNamespace: true
       os: {name: linux}
+      imagePullSecrets: [{name: registry}]
       hostAliases: [{ip: 192.0.2.7, hostnames: [old.test]}]
       dnsConfig: {nameservers: [192.0.2.53], searches: [corp.test], options: [{name: ndots, value: "2"}]}
       nodeName: host1

@@ -6,6 +6,7 @@ using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.NodeAgent.Networks;
 using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.Tests.Support.Networks;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -164,6 +165,27 @@ public sealed class ServiceNameDnsTests
             var reply = DnsMessages.Reply(question, 0, "192.0.2.7", "192.0.2.8");
             Assert.That(alias.Complete([.. reply[..^(cut % 33)], .. tail]), Has.Length.InRange(12, 512));
         }).CheckSeeded();
+    }
+
+    [TestCase("kube-dns.kube-system")]
+    [TestCase("kube-dns.kube-system.svc")]
+    [TestCase("kube-dns.kube-system.svc.cluster.local")]
+    public void The_DNS_server_has_its_Kubernetes_name(string query) => Assert.That(Resolve(query), Is.EqualTo("127.0.0.11"));
+
+    [Test]
+    public void A_name_and_a_published_port_can_lead_to_one_slot()
+    {
+        _plane.Propose(new Transaction { Format = Formats.DataSafety });
+        var db = Service("db");
+        var port = new PortConfig { Name = "swarmnet.slot=2", Target = 80, Published = 30080, Mode = PublishMode.Ingress };
+        _plane.Apply(Change.Update(_plane.State.Service(db)! with { IngressPorts = [port] }));
+        var (first, second) = (Start(db, "first"), Start(db, "second"));
+        _plane.ChangeTask("second", task => task with { Slot = 2 });
+        AddName("one", spec => spec with { Services = ["db.2"], Headless = true });
+        var address = AddName("vip", spec => spec with { Services = ["db.2"] });
+        Assert.That(Resolve("one"), Is.EqualTo(second));
+        var chains = RouterState.Of(_view, _view.Networks.Values, [], hasIpv6: false).Chains;
+        Assert.That((string[])[chains["pub_tcp_30080"], chains[$"vip_{address}"]], Has.All.Contains(second).And.None.Contains(first));
     }
 
     /// <returns>its virtual address</returns>

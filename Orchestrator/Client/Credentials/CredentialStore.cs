@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Rendering;
 using Orchestrator.Core.Images;
+using static Orchestrator.Core.Images.RegistryLogins;
 
 namespace Orchestrator.Client.Credentials;
 
@@ -63,9 +64,6 @@ internal sealed class CredentialStore(CliContext context)
         _config.Save();
         return true;
     }
-
-    private static string ServerOf(string registry) =>
-        registry == ImageName.DockerHub ? RegistryCredentials.DockerHubServer : registry;
 
     private async Task AskAsync(string helper, string action, string input, CancellationToken ct)
     {

@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Core.Images;
+using static Orchestrator.Core.Images.RegistryLogins;
 
 namespace Orchestrator.Client.Credentials;
 
@@ -62,18 +63,16 @@ internal sealed class DockerConfig
     /// <summary>null: this file has none for it.</summary>
     public RegistryCredentials? Find(string server)
     {
-        if (_content[Logins] is not JsonObject logins || logins.FirstOrDefault(entry => IsSame(entry.Key, server)).Value
-            is not JsonObject login)
-            return null;
-        var (user, password) = (Text(login["username"]), Text(login["password"]));
-        if (Text(login["auth"]) is { } pair)
-            (user, password) = TakeApart(pair, server);
-        var found = new RegistryCredentials
+        try
         {
-            User = user, Password = password, IdentityToken = Text(login["identitytoken"]), Server = server,
-            RegistryToken = Text(login["registrytoken"]),
-        };
-        return found.IsEmpty ? null : found;
+            return RegistryLogins.Find(_content[Logins], server);
+        }
+        catch (FormatException)
+        {
+            throw new CliException(
+                ExitCode.Failed, $"the credentials of {server} in {Path} cannot be read", null,
+                $"Log in again: swarmnet login {RegistryCredentials.HostOf(server)}");
+        }
     }
 
     /// <param name="login">null: the server is known, and a helper has its credentials</param>
@@ -132,23 +131,4 @@ internal sealed class DockerConfig
             : throw new CliException(
                 ExitCode.Failed, "cannot locate the credentials file: neither DOCKER_CONFIG nor HOME is set");
     }
-
-    /// <summary>People and older clients write a registry with a scheme, or a path behind it.</summary>
-    private static bool IsSame(string key, string server) =>
-        RegistryCredentials.HostOf(key).Equals(RegistryCredentials.HostOf(server), StringComparison.OrdinalIgnoreCase);
-
-    private (string User, string Password) TakeApart(string pair, string server)
-    {
-        var bytes = new byte[pair.Length];
-        if (Convert.TryFromBase64String(pair, bytes, out var length)
-            && Encoding.UTF8.GetString(bytes, 0, length).TrimEnd('\0') is var text
-            && text.IndexOf(':') is var colon and > 0)
-            return (text[..colon], text[(colon + 1)..]);
-        throw new CliException(
-            ExitCode.Failed, $"the credentials of {server} in {Path} cannot be read", null,
-            $"Log in again: swarmnet login {RegistryCredentials.HostOf(server)}");
-    }
-
-    private static string? Text(JsonNode? node) =>
-        node is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0 ? text : null;
 }

@@ -17,6 +17,9 @@ public sealed record ManifestInput
     /// Service that is not there yet is a warning instead of an error.
     /// </summary>
     public bool IsIncremental { get; init; }
+
+    /// <summary>Null if the files are checked without a cluster, where any object may exist.</summary>
+    public IReadOnlyList<ExistingObject>? Existing { get; init; } = [];
 }
 
 /// <param name="Namespaces">ordered by name</param>
@@ -30,4 +33,7 @@ public sealed record NamespacePlan(string Namespace, StackPlan Stack)
 
     /// <summary>Null without a ResourceQuota.</summary>
     public QuotaDto? Quota { get; init; }
+
+    /// <summary>By <c>Kind/name</c>: workloads, and the Secrets and ConfigMaps that upgrades leave unchanged.</summary>
+    public ImmutableDictionary<string, HelmHook> Hooks { get; init; } = [];
 }

@@ -22,10 +22,14 @@ public static class ManifestPlanner
         {
             var shared = objects.Where(one => one.Kind == "PersistentVolume").ToArray();
             var volumes = new PersistentVolumes(shared);
-            foreach (var group in objects.Except(shared).GroupBy(one => one.Namespace)
-                .OrderBy(group => group.Key, StringComparer.Ordinal))
-                plans.Add(NamespaceTranslation.Plan(new ObjectSet(input, group.Key, group), volumes));
+            var sets = objects.Except(shared).GroupBy(one => one.Namespace)
+                .OrderBy(group => group.Key, StringComparer.Ordinal)
+                .Select(group => new ObjectSet(input, group.Key, group)).ToArray();
+            plans.AddRange(sets.Select(set => NamespaceTranslation.Plan(set, volumes)));
             volumes.ReportUnclaimed();
+            HookTranslation.WarnOfNamespaces(sets);
+            UnreachablePeers.WarnOfNamespaces(objects);
+            UnreachablePeers.WarnOfApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);
         }
         if (!problems.HasErrors)
             foreach (var one in objects.Where(one => !problems.WasSkipped(one.Root.Value!)))
@@ -42,7 +46,7 @@ public static class ManifestPlanner
                 : manifest.Namespace.Length > 0 && manifest.Kind != "PersistentVolume" ? manifest.Namespace
                 : input.Namespace;
             var one = new KubernetesObject(manifest.Kind, manifest.Name, space, Field.Of(manifest, problems));
-            if (IsInactiveHook(one) || !IsAccepted(one, manifest.ApiVersion))
+            if (IsInactiveHook(one, input.IsIncremental) || !IsAccepted(one, manifest.ApiVersion))
                 continue;
             var key = (space, one.Kind, one.Name);
             if (!objects.TryAdd(key, one))
@@ -82,16 +86,16 @@ public static class ManifestPlanner
     }
 
     /// <summary>Helm prints its tests and clean-up jobs too, and running those would be harmful.</summary>
-    private static bool IsInactiveHook(KubernetesObject one)
+    private static bool IsInactiveHook(KubernetesObject one, bool isIncremental)
     {
-        var hook = one.Root["metadata"]["annotations"][Manifest.HookAnnotation];
-        if (hook.Text is not { } events)
+        if (HelmHook.Of(one.Annotations) is not { } hook)
             return false;
-        var isActive = events.Contains("install", StringComparison.Ordinal)
-            || events.Contains("upgrade", StringComparison.Ordinal);
-        hook.Warn(isActive
-            ? "the hook is deployed together with the other objects, and not deleted afterwards"
-            : "the object is not deployed: Helm creates it only for a test, a rollback or a removal");
-        return !isActive;
+        var field = one.Annotations[Manifest.HookAnnotation];
+        if (!hook.IsDeployed)
+            field.Warn("the object is not deployed: Helm creates it only for a test, a rollback or a removal");
+        else if (isIncremental)
+            field.Warn("as with kubectl, the hook is applied together with the other objects: use stack deploy to run "
+                + "hooks in Helm's order");
+        return !hook.IsDeployed;
     }
 }

@@ -13,8 +13,8 @@ public static partial class ManifestReader
         var text = "";
         try
         {
-            text = SavedText.Decode(content.Length > SourceFiles.Largest ? [] : content);
-            var documents = YamlReader.ReadAll(text, new ComposeFile("", "", ""), new ProblemList());
+            text = JoinedEncodings.Decode(content.Length > SourceFiles.Largest ? [] : content);
+            var documents = JoinedFiles.Read(text, new ComposeFile("", "", ""), new ProblemList());
             return content.Length > SourceFiles.Largest ? HasMarker(content) : documents.Exists(document =>
                 document is YamlMap map && (map.Find("apiVersion") ?? map.Find("kind")) is not null
                 && map.Find("services") is null);
@@ -41,7 +41,7 @@ public static partial class ManifestReader
                     place, $"the files exceed the total limit of {SourceFiles.LargestTogether / 1_000_000} MB");
             try
             {
-                foreach (var document in YamlReader.ReadAll(SavedText.Decode(content), file, problems))
+                foreach (var document in JoinedFiles.Read(JoinedEncodings.Decode(content), file, problems))
                     Add(document, manifests, problems);
             }
             catch (FormatException e)

@@ -16,7 +16,7 @@ public sealed record ServiceNameSpecDto
     /// <summary>Name or id of the overlay network on which it is resolved.</summary>
     public string? Network { get; set; }
 
-    /// <summary>By name. A service need not exist yet.</summary>
+    /// <summary>By name, or <c>NAME.SLOT</c> for one replica. A service need not exist yet.</summary>
     public IReadOnlyList<string>? Services { get; set; }
 
     /// <summary>Without any, every port leads to the same port of the tasks.</summary>

@@ -60,9 +60,16 @@ public static class ServiceNameRules
         { BySource: true, Ports.Count: > MaxPortsBySource } =>
             $"Ports: at most {MaxPortsBySource} are allowed with balancing by source",
         { Headless: true, BySource: true } => "BySource: a headless name has no load balancing",
-        _ => spec.Services!.Select(service => LabelProblem("Services", service)).FirstOrDefault(one => one is not null)
+        _ => spec.Services!.Select(EntryProblem).FirstOrDefault(one => one is not null)
             ?? (Repeated(spec.Services!) is { } twice ? $"Services: {twice} is listed twice" : null),
     };
+
+    private static string? EntryProblem(string entry)
+    {
+        var parts = entry.Split('.');
+        var hasSlot = parts is [_, [not '0', ..] and { Length: < 10 } slot] && slot.All(char.IsAsciiDigit);
+        return LabelProblem("Services", hasSlot ? parts[0] : entry);
+    }
 
     private static string? ExternalProblem(ServiceNameSpecDto spec)
     {

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Networks;
 
@@ -58,6 +59,7 @@ internal static class PublishedPorts
         StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> kept, HashSet<PortKey> taken)
     {
         var former = kept.FindIndex(had => had.Protocol == port.Protocol && had.Target == port.Target
+            && (had.Name == port.Name || !(SlotTargets.IsSlotPort(had.Name) || SlotTargets.IsSlotPort(port.Name)))
             && !taken.Contains(PortKey.Of(had)));
         if (former >= 0)
         {

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.ServiceNames;
 
@@ -9,7 +10,8 @@ internal static class ServiceNameBackends
     public static IEnumerable<Service> Of(StateSnapshot state, ServiceNameRecord name)
     {
         var own = state.In(name.Namespace);
-        return name.Spec.Services.Select(own.ServiceNamed).OfType<Service>()
+        return name.Spec.Services.Select(SlotTargets.ServiceOf).Distinct(StringComparer.OrdinalIgnoreCase)
+            .Select(own.ServiceNamed).OfType<Service>()
             .Where(service => own.NetworksOf(service.Spec).Any(network => network.Id == name.Spec.Network));
     }
 }

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
@@ -20,7 +21,9 @@ internal static class StartGate
         {
             if (state.In(service.Namespace).ServiceMeant(after.Service) is not { } other)
                 return $"waiting for service {after.Service}, which does not exist";
-            if (!HasCome(state, other, after.Condition))
+            var isPostHook = after.Condition == StartCondition.Started
+                && service.Spec.Labels.ContainsKey(WorkloadLabels.Hook);
+            if (!(isPostHook ? HasRolloutBegun(state, other) : HasCome(state, other, after.Condition)))
                 return after.Condition == StartCondition.Completed
                     ? $"waiting for {other.Spec.Name} to complete"
                     : $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
@@ -32,6 +35,19 @@ internal static class StartGate
     private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running);
+
+    /// <summary>A pod may crash, or wait in an init container, until the hook has run. So both count.</summary>
+    private static bool HasRolloutBegun(StateSnapshot state, Service service)
+    {
+        var tasks = state.TasksOf(service.Id).Values;
+        if (service.Spec.Mode.IsPerNode ? !tasks.Any() : state.ReplicasOf(service) == 0)
+            return true;
+        var upToDate = new UpToDate(state, service);
+        return tasks.Any(task => upToDate.Is(task) && task.Status
+            is { State: TaskState.Running or TaskState.Complete or TaskState.Failed }
+            or { State: TaskState.Starting } and ({ Container.Pid: > 0 } or { Containers.IsEmpty: false }
+                or { Restarts: > 0 }));
+    }
 
     private static bool HasCome(StateSnapshot state, Service service, StartCondition condition)
     {

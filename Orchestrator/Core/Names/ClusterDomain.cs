@@ -7,6 +7,9 @@ public static class ClusterDomain
 {
     public const string Zone = "cluster.local";
 
+    /// <summary><c>NAME.NAMESPACE</c> of the DNS server, which proxies have in their resolver setting.</summary>
+    public const string DnsServer = "kube-dns.kube-system";
+
     /// <summary><c>NAME.NAMESPACE.svc.cluster.local</c></summary>
     /// <param name="space">as stored</param>
     public static string FullName(string name, string space) => $"{name}.{Namespaces.FromStored(space)}.svc.{Zone}";

@@ -8,4 +8,10 @@ public static class WorkloadLabels
 
     /// <summary>Present on a job with an <c>emptyDir</c> and the restart policy <c>OnFailure</c>.</summary>
     public const string RestartsOnFailure = "com.swarmnet.manifest.restarts-on-failure";
+
+    /// <summary>The event for which a Helm hook runs, such as <c>pre-install</c>.</summary>
+    public const string Hook = "com.swarmnet.manifest.hook";
+
+    /// <summary>The secrets of <c>imagePullSecrets</c>, separated by commas.</summary>
+    public const string PullSecrets = "com.swarmnet.manifest.pull-secrets";
 }

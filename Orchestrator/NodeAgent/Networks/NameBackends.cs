@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>Finds the services and tasks that service names lead to. Pure.</summary>
@@ -8,15 +10,17 @@ internal sealed class NameBackends(NetworkView view)
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <summary>The listed services that are on the name's network.</summary>
+    /// <summary>The services that are listed as a whole. The mesh cannot choose a slot, so it serves only these.
+    /// </summary>
     public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
-        name.Spec.Services.SelectMany(listed => _services[Namespaces.Qualify(name.Namespace, listed)])
-            .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == name.Spec.Network));
+        name.Spec.Services.Where(entry => !SlotTargets.HasSlot(entry)).SelectMany(entry => Find(name, entry));
 
-    /// <summary>All tasks with an address on the name's network, ready or not.</summary>
+    /// <summary>All listed tasks with an address on the name's network, ready or not.</summary>
     public IEnumerable<NameBackend> TasksOf(RoutedName name) =>
-        from service in ServicesOf(name)
+        from entries in name.Spec.Services.GroupBy(SlotTargets.ServiceOf, StringComparer.OrdinalIgnoreCase)
+        from service in Find(name, entries.Key)
         from task in _tasks[service.Id]
+        where entries.Any(entry => !SlotTargets.HasSlot(entry) || SlotTargets.Includes(entry, task.Name))
         from address in task.Addresses
         where address.Network == name.Spec.Network
         select new NameBackend(service, task, address, task.Serves || (name.Spec.PublishNotReady && task.IsWanted));
@@ -29,6 +33,10 @@ internal sealed class NameBackends(NetworkView view)
             ? mesh.Select(port => new MappedPort { Port = port, TargetPort = port })
             : name.Spec.Ports.Where(port => port.Protocol == PortProtocol.Tcp && mesh.Contains(port.TargetPort));
     }
+
+    private IEnumerable<RoutedService> Find(RoutedName name, string listed) =>
+        _services[Namespaces.Qualify(name.Namespace, listed)]
+            .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == name.Spec.Network));
 }
 
 /// <param name="IsPublished">new connections may go to it</param>

@@ -16,7 +16,8 @@ internal sealed record AppliedPlan(
     /// <param name="mayLeaveOut">by origin</param>
     /// <exception cref="ComposeException">errors in the other objects</exception>
     public static AppliedPlan Of(
-        string space, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> mayLeaveOut)
+        string space, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> mayLeaveOut,
+        IReadOnlyList<ExistingObject>? existing = null)
     {
         var objects = stored.ToDictionary(one => one.Source.Path, StringComparer.Ordinal);
         var read = new Dictionary<string, Manifest>(StringComparer.Ordinal);
@@ -26,7 +27,7 @@ internal sealed record AppliedPlan(
             {
                 foreach (var (path, one) in objects.Where(pair => !read.ContainsKey(pair.Key)))
                     read[path] = one.Read();
-                return Translate(space, objects.Keys.Select(path => read[path]).Concat(given))
+                return Translate(space, objects.Keys.Select(path => read[path]).Concat(given), existing ?? [])
                     with { Invalid = invalid.ToImmutable() };
             }
             catch (ComposeException e)
@@ -43,7 +44,8 @@ internal sealed record AppliedPlan(
             }
     }
 
-    private static AppliedPlan Translate(string space, IEnumerable<Manifest> manifests)
+    private static AppliedPlan Translate(
+        string space, IEnumerable<Manifest> manifests, IReadOnlyList<ExistingObject> existing)
     {
         var input = new ManifestInput
         {
@@ -52,6 +54,7 @@ internal sealed record AppliedPlan(
             // In one order, so that a translation does not depend on which objects were applied last.
             Manifests = [.. manifests.OrderBy(one => KubeName.Of(one).Origin, StringComparer.Ordinal)],
             IsIncremental = true,
+            Existing = existing,
         };
         var plan = input.Manifests.IsEmpty ? new ManifestPlan([], []) : ManifestPlanner.Plan(input);
         var own = plan.Namespaces.FirstOrDefault(one => one.Namespace == space);

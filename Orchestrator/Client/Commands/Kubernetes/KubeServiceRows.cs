@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
@@ -15,8 +16,13 @@ internal static class KubeServiceRows
     private static KubeRow OfName(ServiceNameDto name, IReadOnlyList<ServiceDto> services)
     {
         var spec = ServiceNameRules.WithDefaults(name.Spec);
-        var published = services.Where(service => !spec.Headless && spec.Services!.Contains(service.Spec.Name))
-            .SelectMany(service => service.Endpoint.Ports ?? []).Where(port => port.PublishMode != "host").ToList();
+        var published = (
+            from entry in spec.Headless ? [] : spec.Services!
+            join service in services on SlotTargets.ServiceOf(entry) equals service.Spec.Name
+            from port in service.Endpoint.Ports ?? []
+            where port.PublishMode != "host" && SlotTargets.PortIncludes(port.Name, entry)
+            orderby SlotTargets.IsSlotPort(port.Name) descending
+            select port).ToList();
         var ports = spec.Ports!.Select(port => new KubePort(port.Port, port.TargetPort, port.Protocol!, published
             .Find(one => one.TargetPort == port.TargetPort && one.Protocol == port.Protocol)?.PublishedPort ?? 0));
         var shown = new KubeName(KubeKind.Service, KubeWorkload.ShownName(spec.Name, spec.Labels));

@@ -62,7 +62,8 @@ internal static class SpecMerge
         nameof(ContainerSpecDto.Secrets) or nameof(ContainerSpecDto.Configs) =>
             item => $"{item["File"]?["Name"]} {item["SecretName"] ?? item["ConfigName"]}",
         nameof(EndpointSpecDto.Ports) =>
-            item => $"{item["PublishedPort"]}:{item["TargetPort"]}/{item["Protocol"]} {item["PublishMode"]}",
+            item => $"{item["PublishedPort"]}:{item["TargetPort"]}/{item["Protocol"]} {item["PublishMode"]} "
+                + item["Name"],
         _ => null,
     };
 }

@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.ServiceNames;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Services;
 
@@ -41,7 +42,8 @@ internal static class ServiceInspect
             {
                 PrettyService.Write(run.Out, service, id => networks.GetValueOrDefault(id, id), run.Now);
                 new PrettyText(run.Out).List("Service Names", names
-                    .Where(name => name.Spec.Services!.Contains(service.Spec.Name, StringComparer.OrdinalIgnoreCase))
+                    .Where(name => name.Spec.Services!.Select(SlotTargets.ServiceOf)
+                        .Contains(service.Spec.Name, StringComparer.OrdinalIgnoreCase))
                     .Select(ServiceNameCommands.Summary));
             });
     }

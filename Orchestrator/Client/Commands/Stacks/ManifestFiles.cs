@@ -39,10 +39,15 @@ internal static partial class ManifestFiles
             : manifests;
     }
 
+    public static ManifestPlan Plan(Invocation run, string stack, string space, ImmutableArray<Manifest> manifests) =>
+        Plan(run, stack, space, manifests, []);
+
     /// <summary>Prints the warnings.</summary>
-    public static ManifestPlan Plan(Invocation run, string stack, string space, ImmutableArray<Manifest> manifests)
+    public static ManifestPlan Plan(
+        Invocation run, string stack, string space, ImmutableArray<Manifest> manifests,
+        IReadOnlyList<ExistingObject>? existing)
     {
-        var input = new ManifestInput { Stack = stack, Namespace = space, Manifests = manifests };
+        var input = new ManifestInput { Stack = stack, Namespace = space, Manifests = manifests, Existing = existing };
         var plan = ComposeFiles.Read(run, () => ManifestPlanner.Plan(input), areManifests: true);
         ComposeFiles.Tell(run, plan.Warnings);
         return plan;
@@ -131,7 +136,7 @@ internal static partial class ManifestFiles
     {
         try
         {
-            return SavedText.Decode(content);
+            return JoinedEncodings.Decode(content);
         }
         catch (FormatException)
         {

@@ -29,7 +29,8 @@ internal static class StackConfig
     {
         var manifests = ManifestFiles.Read(run, files);
         // The command has no stack name. The shortest one makes no name too long.
-        ManifestFiles.Plan(run, stack: "s", run.Globals.Namespace ?? TargetNamespaces.Default, manifests);
+        ManifestFiles.Plan(
+            run, stack: "s", run.Globals.Namespace ?? TargetNamespaces.Default, manifests, existing: null);
         return string.Join("---\n", manifests.Select(one => YamlWriter.Write(one.Body, dollarsAreText: false)));
     }
 }

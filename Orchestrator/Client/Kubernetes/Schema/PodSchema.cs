@@ -48,7 +48,7 @@ internal static class PodSchema
             Warn("serviceAccountName, serviceAccount", NoApi, unless: "default"),
             Warn("automountServiceAccountToken", NoApi),
             Warn("enableServiceLinks", "no NAME_SERVICE_HOST variables are set; use DNS"),
-            Warn("imagePullSecrets", "log in with docker login, and deploy with --with-registry-auth"),
+            Use("imagePullSecrets", "[PullSecret]", "the credentials for pulls"),
             Warn("tolerations", "nodes have no taints"),
             Warn("priorityClassName, priority", "use the annotation swarmnet.priority on the workload", unless: "0"),
             Warn("preemptionPolicy", "use the annotation swarmnet.preempt", unless: "PreemptLowerPriority"),
@@ -75,6 +75,7 @@ internal static class PodSchema
         new("HostAlias", Use("ip", "text!"), Use("hostnames", "[text]!")),
         new("DNSConfig", Use("nameservers, searches", "[text]"), Use("options", "[NameValue]")),
         new("NameValue", Use("name", "text!"), Use("value", "text")),
+        new("PullSecret", Use("name", "text")),
         new("PodOS", Use("name", "linux!")),
     ];
 

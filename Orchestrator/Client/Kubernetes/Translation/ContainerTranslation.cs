@@ -51,7 +51,11 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
         };
         if (spec.Dir is [not '/', ..])
             container["workingDir"].Error("expected an absolute path");
-        if (spec.Image!.Any(char.IsWhiteSpace))
+        if (spec.Image!.Contains("{{", StringComparison.Ordinal))
+            container["image"].Error("contains a template: render the file first, as with helm template");
+        else if (spec.Image.Contains('$'))
+            container["image"].Error("variables are not expanded in manifests: replace them first, as with envsubst");
+        else if (spec.Image.Any(char.IsWhiteSpace))
             container["image"].Error("an image reference cannot contain spaces");
         var references = new FileReferences();
         new ContainerEnvironment(workload, container, set, files).Apply(spec, references, options);

@@ -134,9 +134,10 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     {
         if (tls["secretName"].Text is not { } name)
             return [];
-        if (files.Keys(KeyFiles.Secret, name) is not { } keys)
+        if (!files.Has(KeyFiles.Secret, tls["secretName"]))
             tls["secretName"].Warn("the Secret is not defined, so the gateway obtains a certificate itself");
-        else if (keys.TryGetValue("tls.crt", out var chain) && keys.TryGetValue("tls.key", out var key))
+        else if (files.Key(KeyFiles.Secret, tls["secretName"], "tls.crt") is { } chain
+            && files.Key(KeyFiles.Secret, tls["secretName"], "tls.key") is { } key)
             return [chain.Name, key.Name];
         else
             tls["secretName"].Error($"Secret {name} needs the keys tls.crt and tls.key");
@@ -153,6 +154,9 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
             set.Unresolved(name, $"there is no Service {Shown.Short(name.Text!)}");
         else if (port is null)
             backend["port"].Error($"Service {name.Text} has no port {Shown.Short(portName ?? $"{number}")}");
+        else if (service.PortName is not null)
+            name.Error($"a route leads to all pods of a workload, but Service {name.Text} selects a single pod: use "
+                + "the type NodePort to reach that pod");
         else if (service.Backends.Length > 1)
             name.Error($"a route leads to one workload, but Service {name.Text} selects {service.Backends.Length}");
         else if (service.Backends is [var workload] && port.Target is { } target)

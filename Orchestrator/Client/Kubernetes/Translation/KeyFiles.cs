@@ -34,41 +34,62 @@ internal sealed class KeyFiles
             .OrderBy(file => file.Name, StringComparer.Ordinal),
     ];
 
-    /// <returns>null if the object is not defined</returns>
-    public IReadOnlyDictionary<string, KeyFile>? Keys(string kind, string name) =>
-        _objects.GetValueOrDefault((kind, name));
+    /// <summary>Whether the object is in the files or in the cluster.</summary>
+    public bool Has(string kind, Field name) =>
+        _objects.ContainsKey((kind, name.Text!)) || _set.FindExisting(kind, name) is not null;
 
-    /// <summary>Every key of an object, which must be defined for its keys to be known.</summary>
+    /// <returns>null if the object or its key does not exist</returns>
+    public KeyFile? Key(string kind, Field name, string key)
+    {
+        if (_objects.TryGetValue((kind, name.Text!), out var keys))
+            return keys.GetValueOrDefault(key);
+        if (_set.FindExisting(kind, name) is not { } existing)
+            return null;
+        var owner = existing.Stack is null ? existing.Name : $"{existing.Stack}_{existing.Name}";
+        string[] candidates = [ObjectNames.OfFile(owner, key), ObjectNames.OfFile(owner, key, isAmbiguous: true)];
+        if (Array.Find(candidates, existing.Files.Contains) is not { } found)
+            return null;
+        var file = new KeyFile(kind, found);
+        _planned.TryAdd(file, new PlannedFile(found, null, name.Place));
+        return file;
+    }
+
+    /// <summary>Every key of an object.</summary>
     public IEnumerable<KeyValuePair<string, KeyFile>> All(string kind, Field name, bool isOptional)
     {
-        if (Keys(kind, name.Text!) is { } keys)
+        if (_objects.TryGetValue((kind, name.Text!), out var keys))
             return keys;
-        if (!isOptional)
-            name.Error($"{kind} {Shown.Short(name.Text!)} is not defined in namespace {_set.Namespace}: "
-                + (_set.IsIncremental ? "apply it first" : "add it to the files"));
-        else
+        if (_set.FindExisting(kind, name) is { } existing)
+            return AllOf(existing, name);
+        if (isOptional)
             WarnOptional(kind, name);
+        else
+            _set.ReportMissing(kind, name);
         return [];
     }
 
     /// <summary>One key. If its object is not defined, the secret or config must exist in the cluster.</summary>
     public KeyFile? Find(string kind, Field name, Field key, bool isOptional)
     {
-        if (Keys(kind, name.Text!) is { } keys)
+        if (Key(kind, name, key.Text!) is { } found)
+            return found;
+        if (_objects.TryGetValue((kind, name.Text!), out var keys))
         {
-            if (!keys.TryGetValue(key.Text!, out var found) && !isOptional)
+            if (!isOptional)
                 key.Error($"{kind} {name.Text} has no key {Shown.Short(key.Text!)}. "
                     + Suggestions.DidYouMean(Shown.Short(key.Text!), keys.Keys));
-            return found;
+            return null;
         }
+        var exists = Has(kind, name);
         if (isOptional)
         {
-            WarnOptional(kind, name);
+            if (!exists)
+                WarnOptional(kind, name);
             return null;
         }
         var file = new KeyFile(kind, ObjectNames.OfFile(name.Text!, key.Text!));
         var command = kind == Secret ? "secret" : "config";
-        if (_planned.TryAdd(file, new PlannedFile(file.Name, null, name.Place)))
+        if (_planned.TryAdd(file, new PlannedFile(file.Name, null, name.Place)) && !exists)
             name.Warn($"{kind} {Shown.Short(name.Text!)} is not defined, so its key must exist in the cluster: "
                 + $"swarmnet {command} create --namespace {_set.Namespace} {file.Name} FILE");
         return file;
@@ -99,6 +120,18 @@ internal sealed class KeyFiles
             value.Error("is not valid base64: encode it, or move it to stringData in a Secret");
             return [];
         }
+    }
+
+    private SortedDictionary<string, KeyFile> AllOf(ExistingObject existing, Field name)
+    {
+        var keys = new SortedDictionary<string, KeyFile>(StringComparer.Ordinal);
+        foreach (var key in existing.Keys)
+            if (Key(existing.Kind, name, key) is { } file)
+                keys[key] = file;
+        if (existing.Files.Except(keys.Values.Select(file => file.Name)).FirstOrDefault() is { } hashed)
+            name.Error($"the keys of {existing.Kind} {existing.Name} cannot be listed, because the name {hashed} is "
+                + "shortened: refer to single keys, or add the object to the files");
+        return keys;
     }
 
     private void Add(KubernetesObject one)

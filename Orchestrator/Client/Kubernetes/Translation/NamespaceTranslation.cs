@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <summary>Plans the objects of one namespace.</summary>
 internal static class NamespaceTranslation
 {
-    private static readonly string[] WorkloadKinds =
+    public static readonly ImmutableArray<string> WorkloadKinds =
         ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "ReplicationController", "Pod", "CronJob", "Job"];
 
     public static NamespacePlan Plan(ObjectSet set, PersistentVolumes volumes)
@@ -49,7 +49,7 @@ internal static class NamespaceTranslation
                 + "access instead. Remove the label");
         return new NamespacePlan(set.Namespace, stack)
         {
-            IsDefined = definition is not null, Quota = ResourceQuotas.Of(set),
+            IsDefined = definition is not null, Quota = ResourceQuotas.Of(set), Hooks = HookTranslation.Of(set),
         };
     }
 
@@ -60,7 +60,7 @@ internal static class NamespaceTranslation
         {
             // An export of a live cluster also has the ReplicaSets, Pods and Jobs that its workloads created.
             if (source.Root["metadata"]["ownerReferences"].Items
-                .Any(owner => WorkloadKinds.Contains(owner["kind"].Text)))
+                .Any(owner => WorkloadKinds.Contains(owner["kind"].Text ?? "")))
             {
                 source.Root.Skip("is not deployed, because its owner creates it");
                 continue;

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks.Reading;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
@@ -10,6 +11,8 @@ internal sealed class KubernetesObject(string kind, string name, string space, F
     public string Name => name;
 
     public string Namespace => space;
+
+    public string Origin => $"{kind}/{name}";
 
     public Field Root => root;
 
@@ -29,6 +32,9 @@ internal sealed class ObjectSet(ManifestInput input, string space, IEnumerable<K
     private readonly Dictionary<(string Kind, string Name), KubernetesObject> _objects =
         objects.ToDictionary(one => (one.Kind, one.Name));
 
+    private readonly ILookup<(string Kind, string Name), ExistingObject> _existing =
+        (input.Existing ?? []).Where(one => one.Namespace == space).ToLookup(one => (one.Kind, one.Name));
+
     public string Namespace => space;
 
     public bool IsIncremental => input.IsIncremental;
@@ -43,6 +49,30 @@ internal sealed class ObjectSet(ManifestInput input, string space, IEnumerable<K
 
     public KubernetesObject? Find(string kind, string? name) => _objects.GetValueOrDefault((kind, name ?? ""));
 
+    /// <summary>An object outside the files. One that belongs to no stack comes first.</summary>
+    public ExistingObject? FindExisting(string kind, Field name)
+    {
+        var found = _existing[(kind, name.Text!)].OrderBy(one => one.Stack, StringComparer.Ordinal).ToArray();
+        if (found is [{ Stack: { } stack }])
+            name.Warn($"uses {kind} {name.Text} of stack {stack}");
+        else if (found is [{ Stack: not null }, ..])
+            name.Error($"the stacks {string.Join(", ", found.Select(one => one.Stack))} each have a {kind} "
+                + $"{name.Text}: add the right one to the files");
+        return found.FirstOrDefault();
+    }
+
+    public void ReportMissing(string kind, Field name, string note = "")
+    {
+        var subject = $"{kind} {Shown.Short(name.Text!)}";
+        if (input.Existing is null)
+            name.Warn($"{subject} is not in the files, so it must exist in namespace {space}");
+        else if (input.IsIncremental)
+            name.Error($"{subject} is not defined in namespace {space}: apply it first");
+        else
+            name.Error($"{subject} is not defined in namespace {space}: add it to the files, or create it with "
+                + $"swarmnet apply --namespace {space} -f FILE{note}");
+    }
+
     public string Prefixed(string name) => input.IsIncremental ? name : $"{input.Stack}_{name}";
 
     public Workload[] Select(LabelSelector selector) =>
@@ -50,7 +80,7 @@ internal sealed class ObjectSet(ManifestInput input, string space, IEnumerable<K
 
     /// <summary>The labels of something that is planned from the object.</summary>
     public ImmutableSortedDictionary<string, string> LabelsOf(KubernetesObject one) => one.Labels
-        .SetItem(StackLabels.Namespace, input.Stack).SetItem(ManifestLabels.Origin, $"{one.Kind}/{one.Name}");
+        .SetItem(StackLabels.Namespace, input.Stack).SetItem(ManifestLabels.Origin, one.Origin);
 
     /// <summary>Reports a reference to an object that a later <c>apply</c> may still add.</summary>
     public void Unresolved(Field field, string text)

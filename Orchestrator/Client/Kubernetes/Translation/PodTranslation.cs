@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net;
 using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
@@ -45,6 +47,7 @@ internal static class PodTranslation
         spec.Labels = workload.PodAnnotations.Map.SetItems(workload.PodLabels);
         Networking(workload, spec);
         SharedOptions(workload, main);
+        PullSecrets(workload, files);
         _ = pod["os"]["name"]; // the schema allows only linux
     }
 
@@ -62,6 +65,22 @@ internal static class PodTranslation
             Resources = resources,
             Options = options.Labels,
         };
+    }
+
+    private static void PullSecrets(Workload workload, KeyFiles files)
+    {
+        var (list, secrets) = (workload.Pod["imagePullSecrets"], new List<string>());
+        foreach (var name in list.Items.Select(item => item["name"]).Where(name => name.Text is not null))
+        {
+            var file = files.Key(KeyFiles.Secret, name, ".dockerconfigjson")
+                ?? files.Key(KeyFiles.Secret, name, ".dockercfg");
+            if (file is null)
+                name.Warn($"there is no Secret {Shown.Short(name.Text!)} with the key .dockerconfigjson, so private "
+                    + "images need swarmnet login and --with-registry-auth");
+            else
+                secrets.Add(file.Name);
+        }
+        workload.Options.Set(WorkloadLabels.PullSecrets, secrets.Count > 0 ? string.Join(',', secrets) : null, list);
     }
 
     private static void CheckNames(Field[] containers)

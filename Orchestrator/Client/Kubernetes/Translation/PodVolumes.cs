@@ -19,6 +19,7 @@ internal sealed class PodVolumes
         _workload = workload;
         var mounted = workload.Containers.SelectMany(container => container["volumeMounts"].Items)
             .Select(use => use["name"].Text!).ToHashSet(StringComparer.Ordinal);
+        var templates = workload.Spec["volumeClaimTemplates"].Items;
         foreach (var volume in workload.Pod["volumes"].Items)
         {
             var name = volume["name"];
@@ -26,6 +27,11 @@ internal sealed class PodVolumes
                 name.Error($"use at most {MaxNameLength} lower-case letters, digits and hyphens");
             if (volume.Entries.Count(entry => entry.Field.Exists) > 2)
                 volume.Error("set only one type of volume");
+            if (templates.Any(template => template["metadata"]["name"].Text == name.Text))
+            {
+                volume.Skip("has no effect: the claim template of the same name replaces it");
+                continue;
+            }
             // As in Kubernetes, the Secret of a volume that no container mounts need not exist.
             if (!mounted.Contains(name.Text!))
             {
@@ -37,7 +43,7 @@ internal sealed class PodVolumes
             if (!_sources.TryAdd(name.Text!, source))
                 name.Error($"another volume is named {Shown.Short(name.Text!)}");
         }
-        foreach (var template in workload.Spec["volumeClaimTemplates"].Items)
+        foreach (var template in templates)
             if (template["metadata"]["name"].Text is not { } name)
                 template["metadata"].Error("the field name is required");
             else if (mounted.Contains(name))

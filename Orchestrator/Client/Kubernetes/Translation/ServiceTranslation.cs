@@ -1,6 +1,7 @@
 using Orchestrator.Client.Kubernetes.Schema;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
@@ -26,7 +27,7 @@ internal sealed class ServiceTranslation
             spec["clusterIP"].Warn("has no effect: the address comes from the network's subnet");
         if (!isExternal && !isHeadless && spec["ports"].Items.Length == 0)
             spec.Error("at least one port is required");
-        Backends = isExternal ? [] : Select(spec["selector"], set);
+        Backends = isExternal ? [] : ServiceBackends.Select(spec["selector"], set);
         Ports = isExternal ? [] : [.. spec["ports"].Items.Select(Map)];
         Name = new PlannedServiceName(new ServiceNameSpecDto
         {
@@ -37,7 +38,7 @@ internal sealed class ServiceTranslation
             // Without a port map, every port would lead to the tasks.
             Services = Ports.Length > 0 && !isHeadless && Ports.All(port => port.Target is null)
                 ? []
-                : [.. Backends.Select(backend => backend.ServiceName)],
+                : [.. Backends.Select(EntryOf)],
             Ports = [.. Ports.Where(port => port.Target is not null || Backends.Length == 0).Select(port =>
                 new ServiceNamePortDto
                 {
@@ -61,24 +62,13 @@ internal sealed class ServiceTranslation
 
     public PlannedServiceName Name { get; }
 
-    private static Workload[] Select(Field selector, ObjectSet set)
-    {
-        if (!selector.Entries.Any())
-        {
-            selector.Error("a Service needs a selector or the type ExternalName");
-            return [];
-        }
-        var selected = set.Select(LabelSelector.OfMap(selector));
-        if (selected.Length == 0)
-            set.Unresolved(selector, "selects no workload");
-        if (selected.Any(workload => workload.UsesHostNetwork))
-            selector.Warn("a Service does not lead to pods on the host network: call them at the nodes' addresses");
-        // Jobs often carry the labels of their application, but do not serve its ports.
-        var servers = selected.Where(workload => !workload.IsJob || workload.Containers.Any(HasPorts)).ToArray();
-        return [.. (servers.Length > 0 ? servers : selected).Where(workload => !workload.UsesHostNetwork)];
+    /// <summary>Restricts its published ports to one pod; null if it selects whole workloads.</summary>
+    public string? PortName => Backends is [var backend] ? SlotTargets.PortNameOf(EntryOf(backend)) : null;
 
-        static bool HasPorts(Field container) => container["ports"].Items.Length > 0;
-    }
+    private string EntryOf(Workload backend) =>
+        backend.Source.Kind == "StatefulSet" && ServiceBackends.OrdinalOf(Source.Spec["selector"]) is { } ordinal
+            ? SlotTargets.Entry(backend.ServiceName, ordinal + 1)
+            : backend.ServiceName;
 
     private ServicePort Map(Field port)
     {

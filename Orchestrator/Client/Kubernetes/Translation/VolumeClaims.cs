@@ -69,6 +69,8 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
 /// <summary>The claims of a namespace, and what mounting one means.</summary>
 internal sealed class VolumeClaims
 {
+    public const string Kind = "PersistentVolumeClaim";
+
     private readonly ObjectSet _set;
     private readonly PersistentVolumes _volumes;
     private readonly Dictionary<KubernetesObject, KubernetesObject?> _bound = [];
@@ -77,14 +79,14 @@ internal sealed class VolumeClaims
     public VolumeClaims(ObjectSet set, PersistentVolumes volumes)
     {
         (_set, _volumes) = (set, volumes);
-        foreach (var claim in set.All("PersistentVolumeClaim").OrderByDescending(volumes.IsReserved).ToArray())
+        foreach (var claim in set.All(Kind).OrderByDescending(volumes.IsReserved).ToArray())
             _bound[claim] = volumes.Take(claim);
     }
 
     public static void CheckSinglePod(Workload workload, ObjectSet set)
     {
         foreach (var name in workload.SharedClaims)
-            if (set.Find("PersistentVolumeClaim", name)!.Spec["accessModes"] is var modes
+            if (set.Find(Kind, name)?.Spec["accessModes"] is { } modes
                 && modes.Texts.Contains("ReadWriteOncePod")
                 && (workload.Replicas > 1 || set.Workloads.Count(one => one.SharedClaims.Contains(name)) > 1))
                 modes.Error("ReadWriteOncePod allows one pod, but several mount the claim");
@@ -145,12 +147,8 @@ internal sealed class VolumeClaims
     /// <returns>null if the claim is not defined, which is reported</returns>
     public MountDto? OfClaim(Field name, Workload workload)
     {
-        if (_set.Find("PersistentVolumeClaim", name.Text) is not { } claim)
-        {
-            name.Error($"PersistentVolumeClaim {Shown.Short(name.Text!)} is not defined in namespace "
-                + $"{_set.Namespace}: " + (_set.IsIncremental ? "apply it first" : "add it to the files"));
-            return null;
-        }
+        if (_set.Find(Kind, name.Text) is not { } claim)
+            return OfAppliedClaim(name, workload);
         _mounted.Add(claim);
         _ = claim.Spec["accessModes"];
         if (_bound[claim] is not { } volume)
@@ -175,6 +173,22 @@ internal sealed class VolumeClaims
     {
         foreach (var claim in _bound.Keys.Except(_mounted))
             claim.Root.Skip("no workload mounts it; its volume is created with the first one that does");
+    }
+
+    private MountDto? OfAppliedClaim(Field name, Workload workload)
+    {
+        if (_set.FindExisting(Kind, name) is not { } claim)
+        {
+            _set.ReportMissing(Kind, name, ", unless the namespace has an applied PersistentVolume");
+            return null;
+        }
+        workload.IsBound = true;
+        workload.SharedClaims.Add(claim.Name);
+        var mount = Named(claim.Name) with { Source = claim.Name };
+        // The volume outlives the stack, and does not belong to it.
+        mount.VolumeOptions!.Labels =
+            mount.VolumeOptions.Labels!.Where(label => label.Key != StackLabels.Namespace).ToDictionary();
+        return mount;
     }
 
     /// <summary>Like a Kubernetes volume, it starts empty whatever the image has there, and anyone can write.</summary>

@@ -25,6 +25,7 @@ internal sealed partial class YamlReader
     private readonly ProblemList _problems;
     private readonly Dictionary<string, YamlValue> _anchors = new(StringComparer.Ordinal);
     private bool _allowsRepeats;
+    private int _linesBefore;
     private long _weight;
     private Mark _last = Mark.Empty;
 
@@ -32,16 +33,32 @@ internal sealed partial class YamlReader
         (_text, _parser, _file, _problems) = (text, new Parser(new StringReader(text)), file, problems);
 
     /// <exception cref="ComposeException">it is no YAML, or too much</exception>
-    public static YamlValue Read(string text, ComposeFile file, ProblemList problems) =>
-        Parse(new YamlReader(text, file, problems), reader => reader.ReadDocument());
+    public static YamlValue Read(string text, ComposeFile file, ProblemList problems) => Parse(
+        new YamlReader(text.Replace("\n\uFEFF", "\n", StringComparison.Ordinal), file, problems),
+        reader => reader.ReadDocument());
 
     /// <summary>Every document. A key may be repeated with the same scalar, as templates often do.</summary>
+    /// <param name="parts">of one file, each with the number of its first line</param>
     /// <exception cref="ComposeException">the text is invalid or too large</exception>
-    public static List<YamlValue> ReadAll(string text, ComposeFile file, ProblemList problems) =>
-        Parse(new YamlReader(text, file, problems) { _allowsRepeats = true }, reader => reader.ReadDocuments());
+    public static List<YamlValue> ReadAll(
+        IEnumerable<(string Text, int Line)> parts, ComposeFile file, ProblemList problems)
+    {
+        var (documents, weight) = (new List<YamlValue>(), 0L);
+        foreach (var (text, line) in parts)
+        {
+            var part = Parse(new YamlReader(text, file, problems)
+            {
+                _allowsRepeats = true, _linesBefore = line - 1, _weight = weight,
+            }, reader => reader.ReadDocuments());
+            weight += part.Sum(document => document.Weight);
+            documents.AddRange(part);
+        }
+        return documents;
+    }
 
     private static T Parse<T>(YamlReader reader, Func<YamlReader, T> read)
     {
+        var weight = reader._weight;
         try
         {
             return read(reader);
@@ -50,7 +67,10 @@ internal sealed partial class YamlReader
             && LeadingBlankLine().Replace(reader._text, "") is var text && text != reader._text)
         {
             // The scanner refuses this valid form, which Helm's nindent produces.
-            return Parse(new(text, reader._file, reader._problems) { _allowsRepeats = reader._allowsRepeats }, read);
+            return Parse(new(text, reader._file, reader._problems)
+            {
+                _allowsRepeats = reader._allowsRepeats, _linesBefore = reader._linesBefore, _weight = weight,
+            }, read);
         }
         catch (YamlException e)
         {
@@ -92,8 +112,26 @@ internal sealed partial class YamlReader
         return documents;
     }
 
-    private ComposeException NoYaml(Mark at, string why) => _problems.Fatal(PlaceOf(at),
+    private ComposeException NoYaml(Mark at, string why) => OtherSyntax(at) ?? _problems.Fatal(PlaceOf(at),
         $"invalid YAML: {why.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines");
+
+    /// <summary>Markdown or a template, in the line of an error or an adjacent one.</summary>
+    private ComposeException? OtherSyntax(Mark at)
+    {
+        foreach (var (index, line) in _text.Split('\n').Index().Skip((int)at.Line - 2).Take(3))
+        {
+            var place = new ComposePlace(_file, _linesBefore + index + 1);
+            if (line.StartsWith("```", StringComparison.Ordinal))
+                return _problems.Fatal(place, "this line is a Markdown code fence: remove the lines with ```");
+            if (UnquotedTemplate().IsMatch(line))
+                return _problems.Fatal(place, "this line has an unrendered template: render the file first, as with "
+                    + "helm template, or quote a value that starts with {{");
+        }
+        return null;
+    }
+
+    [GeneratedRegex("""^(?:[^#"']*[:-] )? *\{\{""")]
+    private static partial Regex UnquotedTemplate();
 
     /// <summary>What the eye takes for plain spaces, in the line that the parser names or the one before.</summary>
     private ComposeException? Unseen(YamlException error)
@@ -106,7 +144,7 @@ internal sealed partial class YamlReader
         {
             var text = lines[line - 1];
             var indentation = text[..^text.TrimStart().Length];
-            var place = new ComposePlace(_file, (int)line);
+            var place = new ComposePlace(_file, _linesBefore + (int)line);
             if (indentation.Contains('\t', StringComparison.Ordinal))
                 return _problems.Fatal(place, "this line is indented with a tab: YAML allows only spaces");
             if (!isTab && (indentation.Contains(HardSpace, StringComparison.Ordinal) || IsAfterColon(text)))
@@ -194,7 +232,7 @@ internal sealed partial class YamlReader
         while (!Ends<MappingEnd>())
         {
             if (ReadValue(depth + 1) is not YamlText key)
-                throw _problems.Fatal(place, "a list or a map cannot be used as a key");
+                throw OtherSyntax(_last) ?? _problems.Fatal(place, "a list or a map cannot be used as a key");
             var value = ReadValue(depth + 1);
             var added = new YamlEntry(key.Text, key.Place, value);
             if (key is { Text: MergeKey, IsQuoted: false })
@@ -224,5 +262,5 @@ internal sealed partial class YamlReader
 
     private ComposeException Refuse(ParsingEvent at, string text) => _problems.Fatal(PlaceOf(at.Start), text);
 
-    private ComposePlace PlaceOf(Mark mark) => new(_file, (int)Math.Max(1, mark.Line));
+    private ComposePlace PlaceOf(Mark mark) => new(_file, _linesBefore + (int)Math.Max(1, mark.Line));
 }

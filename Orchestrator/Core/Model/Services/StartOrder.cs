@@ -24,7 +24,7 @@ public readonly record struct StartAfter(string Service, StartCondition Conditio
 /// </summary>
 public static class StartOrder
 {
-    private const int MaxServices = 16;
+    public const int MaxServices = 16;
 
     private static readonly string[] Conditions = ["started", "healthy", "completed"];
 

@@ -59,7 +59,8 @@ internal static class ServiceNameMapper
                 : network is { Ipv6: true } ? [address.Address, address.Address6]
                 : [address.Address],
             ReadyTasks = backends.Sum(service => state.TasksOf(service.Id).Values.Count(
-                task => task.Status.Serves && task.Desired <= TaskState.Complete)),
+                task => task.Status.Serves && task.Desired <= TaskState.Complete && name.Spec.Services.Any(
+                    entry => SlotTargets.Includes(entry, state.NameOf(task))))),
             Warnings = [.. Warnings(state, name, backends)],
         };
     }
@@ -89,12 +90,12 @@ internal static class ServiceNameMapper
 
     private static IEnumerable<string> Warnings(StateSnapshot state, ServiceNameRecord name, Service[] backends)
     {
-        foreach (var listed in name.Spec.Services)
+        foreach (var listed in name.Spec.Services.Select(SlotTargets.ServiceOf).Distinct())
             if (state.ServiceNamed(listed) is not { } service)
                 yield return $"there is no service {listed}; it gets traffic once it exists";
             else if (backends.All(backend => backend.Id != service.Id))
                 yield return $"service {listed} gets no traffic, because it is not on the name's network";
-        if (state.Nodes.Values.FirstOrDefault(ServiceNameWrites.IsTooOld) is { } older)
+        if (ServiceNameWrites.FindOlderNode(state, name.Spec) is { } older)
             yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
                 + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
         if (name.Spec is { Services.IsEmpty: true, ExternalName.Length: 0 })

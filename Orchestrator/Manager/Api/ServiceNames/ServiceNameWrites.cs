@@ -1,7 +1,9 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Networks;
+using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.ServiceNames;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
@@ -16,10 +18,7 @@ internal static class ServiceNameWrites
         if (state.All(StoredKinds.ServiceNames).Count >= ServiceNameRules.MaxPerNamespace)
             throw ApiException.Conflict(
                 $"a namespace can have {ServiceNameRules.MaxPerNamespace} service names: remove unused ones");
-        // Only at creation: an older node that joins later must not block changes to the existing names.
-        if (state.Nodes.Values.FirstOrDefault(IsTooOld) is { } older)
-            throw ApiException.Unavailable($"service names are not available yet: node {older.Description.Hostname} "
-                + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
+        RequireSupport(state, name.Spec);
         return WithAddress(state, name, Change.Create);
     }
 
@@ -29,6 +28,9 @@ internal static class ServiceNameWrites
     {
         if (spec.Name != stored.Spec.Name)
             throw ApiException.Bad("Name: a service name cannot be renamed; change DnsName, or create another");
+        // An older node that joins later must not block other changes to the existing names.
+        if (!ServiceNameNeeds.Of(stored.Spec).HasFlag(ServiceNameNeeds.Of(spec)))
+            RequireSupport(state, spec);
         return ServiceNameRules.AreSame(Comparable(stored.Spec), Comparable(spec))
             ? []
             : WithAddress(state, stored with { Spec = spec, Meta = stored.Meta.Touched(now) }, Change.Update);
@@ -37,8 +39,25 @@ internal static class ServiceNameWrites
     private static ServiceNameSpecDto Comparable(ServiceNameSpec spec) =>
         ServiceNameMapper.Write(spec, spec.Network.Value);
 
-    public static bool IsTooOld(Node node) => node is { IsDown: false, Description.Networking: not null }
-        && !node.Description.Abilities.HasFlag(AgentAbilities.ServiceNames);
+    public static Node? FindOlderNode(StateSnapshot state, ServiceNameSpec spec)
+    {
+        var needs = ServiceNameNeeds.Of(spec);
+        return state.Nodes.Values.FirstOrDefault(node =>
+            node is { IsDown: false, Description.Networking: not null } && !node.Description.Abilities.HasFlag(needs));
+    }
+
+    private static void RequireSupport(StateSnapshot state, ServiceNameSpec spec)
+    {
+        var hasSlot = spec.Services.Any(SlotTargets.HasSlot);
+        if (FindOlderNode(state, spec) is { } older)
+            throw Unavailable($"node {older.Description.Hostname}");
+        if (hasSlot && state.Level < Formats.DataSafety)
+            throw Unavailable("a manager");
+
+        ApiException Unavailable(string cause) => ApiException.Unavailable(
+            $"service names{(hasSlot ? " for single replicas" : "")} are not available yet: {cause} runs an older "
+            + "version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
+    }
 
     private static IEnumerable<Change> WithAddress(
         StateSnapshot state, ServiceNameRecord name, Func<IStoreObject, Change> put)

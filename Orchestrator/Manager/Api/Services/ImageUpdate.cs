@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control.Images;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
@@ -81,7 +82,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
                 + $"{ServiceOptions.Pull.Label}): specify a tag with ?tag=…");
         if (nodesHaveIt || wanted.Digest.Length > 0)
             return new Resolved(wanted.Text);
-        var header = RegistryCredentials.HeaderFor(wanted.Text, service.RegistryAuth);
+        var header = PullCredentials.For(manager.State, service, wanted.Text);
         try
         {
             var image = pushed ?? await registries.FindAsync(wanted, RegistryCredentials.Read(header), ct);

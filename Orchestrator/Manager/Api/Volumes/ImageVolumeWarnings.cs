@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Images;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Engines;
 
@@ -25,7 +26,8 @@ internal static class ImageVolumeWarnings
         var changed = ContainersOf(spec).Where(container => previous is null || !ContainersOf(previous).Any(
             old => old.Image == container.Image && TargetsOf(old).SequenceEqual(TargetsOf(container))));
         var paths = await Task.WhenAll(changed.Select(async container => ImageVolumes.Uncovered(
-            container, await ReadAsync(context, manager, container.Image, service.RegistryAuth, limit.Token))));
+            container, await ReadAsync(context, manager, container.Image,
+                PullCredentials.For(manager.State, service, container.Image), limit.Token))));
         return paths.SelectMany(each => each).Distinct().Select(path => ImageVolumes.Warning(spec, path));
     }
 

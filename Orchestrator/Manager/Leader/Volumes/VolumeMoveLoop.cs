@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Images;
@@ -59,14 +60,14 @@ internal sealed class VolumeMoveLoop(
         && state.VolumesByNode.Keys.Any(
             id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
 
-    private static IEnumerable<PrefetchedImage> ImagesOf(Service service) =>
+    private static IEnumerable<PrefetchedImage> ImagesOf(StateSnapshot state, Service service) =>
         from view in service.Spec.ContainerViews()
         let image = view.Template.Container.Image
         where !PushedReference.IsPushed(image) // copied once a task waits for it
         select new PrefetchedImage
         {
             Image = image,
-            RegistryAuth = RegistryCredentials.HeaderFor(image, service.RegistryAuth),
+            RegistryAuth = PullCredentials.For(state, service, image),
             MayPull = ServiceOptions.Pull.Of(view) != PullPolicy.Never,
         };
 
@@ -115,7 +116,11 @@ internal sealed class VolumeMoveLoop(
         {
             IsReceiver = true,
             Volumes = [.. MoveRecords.CopiesOn(state, move, move.Target).Select(VolumeReference.To)],
-            Images = [.. new MoveGroup(state, sources, clock.GetUtcNow()).Services.SelectMany(ImagesOf).Distinct()],
+            Images =
+            [
+                .. new MoveGroup(state, sources, clock.GetUtcNow()).Services
+                    .SelectMany(service => ImagesOf(state, service)).Distinct(),
+            ],
         };
         return new(
             streams, new(move.Source, move.SourceName, send), new(move.Target!.Value, move.TargetName, receive), clock,

@@ -22,7 +22,8 @@ internal static class NameLookup
         ?? origin.Networks.Select(network => OnNetwork(origin, network, name)).FirstOrDefault(one => one is not null)
         ?? (origin.Networks.Any(network => name.EndsWith($".{network.Namespace}", StringComparison.Ordinal))
             ? InNamespace(origin, name)
-            : null);
+            : null)
+        ?? OfDnsServer(name);
 
     /// <summary>No upstream server can know the name, even with a search domain that the client has added.</summary>
     internal static bool IsInZone(DnsOrigin origin, string name) =>
@@ -58,6 +59,11 @@ internal static class NameLookup
 
         bool Has(NamedAddresses addresses) => addresses.V4.Contains(text) || addresses.V6.Contains(text);
     }
+
+    private static FoundName? OfDnsServer(string name) =>
+        name is ClusterDomain.DnsServer or ClusterDomain.DnsServer + ShortSuffix or ClusterDomain.DnsServer + FullSuffix
+            ? new FoundName(new NamedAddresses([$"{ResolverRedirect.Address}"], []))
+            : null;
 
     /// <summary>A service name hides a service, but its hosts do not hide names such as <c>tasks.web</c>.</summary>
     private static FoundName? Plain(DnsOrigin origin, NamedNetwork network, string name)

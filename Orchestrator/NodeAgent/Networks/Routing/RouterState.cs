@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Networks.Firewall;
 using Orchestrator.NodeAgent.Networks.Linux;
@@ -51,7 +52,7 @@ internal sealed record RouterState(
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port);
         foreach (var former in FormerEntries(view).ToLookup(entry => entry.Value, entry => entry.Key))
-            if (view.Services.GetValueOrDefault(former.Key.Value)?.Ports.Any(port => port.Published > 0) == true)
+            if (view.Services.GetValueOrDefault(former.Key.Value) is { } owner && CanRedirect(owner))
                 state.AddFormer(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
         foreach (var port in published)
             state.AddLocal(port);
@@ -212,6 +213,10 @@ internal sealed record RouterState(
                     former.Remove(address);
         return former;
     }
+
+    /// <summary>No other task may get the clients of a port that leads to one slot.</summary>
+    private static bool CanRedirect(RoutedService service) =>
+        service.Ports.Any(port => port.Published > 0) && !service.Ports.Any(port => SlotTargets.IsSlotPort(port.Name));
 
     private void AddFormer(IGrouping<ServiceId, IPAddress> former, IEnumerable<RoutedTask> serving, int self)
     {

@@ -1,0 +1,30 @@
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary><c>helm template</c> cannot look up a generated password, so it generates another. Pure.</summary>
+internal static class ChartPasswords
+{
+    /// <summary>One for each replaced secret of a chart that a service with persistent data uses.</summary>
+    public static IEnumerable<ComposeProblem> Warnings(NamespacePlan space, StackSteps steps) =>
+        from step in steps.Secrets
+        where step.Kind == FileStepKind.Replace && IsFromChart(step.Wanted!.Labels!)
+        join file in space.Stack.Secrets on step.Name equals file.Name
+        let user = space.Stack.Services.FirstOrDefault(
+            one => HasData(one.Spec) && one.Spec.SecretNames().Contains(file.Name))
+        where user is not null
+        select new ComposeProblem(file.Place, $"secret {file.Name} gets a new value, but the data of {user.Spec.Name} "
+            + "may need the old one. If the chart generates it at random, set it in the chart's values. To restore "
+            + $"the old value, run: swarmnet secret rollback --namespace {space.Namespace} {file.Name}",
+            IsError: false);
+
+    private static bool IsFromChart(IReadOnlyDictionary<string, string> labels) =>
+        (labels.GetValueOrDefault("app.kubernetes.io/managed-by") ?? labels.GetValueOrDefault("heritage")) == "Helm";
+
+    private static bool HasData(ServiceSpecDto spec) => spec.Mounts().Any(mount =>
+        mount is { Type: "volume" or "bind", ReadOnly: false }
+        && mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver);
+}

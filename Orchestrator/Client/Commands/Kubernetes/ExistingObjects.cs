@@ -1,0 +1,71 @@
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Kubernetes.Translation;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>Finds the objects of a namespace that manifests can refer to. Pure.</summary>
+internal static class ExistingObjects
+{
+    /// <param name="stack">its own objects are left out, because only its files define them</param>
+    public static ImmutableArray<ExistingObject> In(string space, StackState state, string stack)
+    {
+        var applied = StoredObject.In(state).Where(_ => stack != StackNames.Applied).ToDictionary(one => one.Origin);
+        return
+        [
+            .. OfFiles(KeyFiles.Secret, state.Secrets), .. OfFiles(KeyFiles.ConfigMap, state.Configs),
+            .. Claims(space, applied.Keys),
+        ];
+
+        IEnumerable<ExistingObject> OfFiles(string kind, IEnumerable<TaskFileDto> files) =>
+            from file in files
+            where StackNames.Of(file.Spec.Labels) != stack
+            let owner = OwnerOf(space, kind, file.Spec)
+            where owner is not null
+            group file.Spec.Name! by owner into names
+            select WithKeys(names.Key, [.. names], applied.GetValueOrDefault($"{kind}/{names.Key.Name}"));
+    }
+
+    private static ExistingObject? OwnerOf(string space, string kind, TaskFileSpecDto file)
+    {
+        var stack = StackNames.Of(file.Labels);
+        if (StackNames.OriginOf(file.Labels)?.Split('/') is [var origin, var name])
+            return origin == kind ? new(space, kind, name, stack == StackNames.Applied ? null : stack) : null;
+        return string.IsNullOrEmpty(stack) && file.Name!.Split('.') is [var prefix, _, ..]
+            ? new(space, kind, prefix, null)
+            : null;
+    }
+
+    private static ExistingObject WithKeys(ExistingObject owner, ImmutableArray<string> files, StoredObject? stored)
+    {
+        string[] keys = [.. files.Where(name => name.Contains('.')).Select(name => name[(name.IndexOf('.') + 1)..])];
+        if (keys.Length < files.Length && stored is not null)
+            keys = [.. keys.Union(KeysOf(stored))];
+        return owner with { Files = files, Keys = [.. keys] };
+    }
+
+    private static IEnumerable<string> KeysOf(StoredObject stored)
+    {
+        try
+        {
+            var keys = stored.Read().Body.Find(Manifest.StoredKeys) as YamlList;
+            return (keys?.Items ?? []).OfType<YamlText>().Select(key => key.Text);
+        }
+        catch (ComposeException)
+        {
+            return []; // reported if a workload needs the keys
+        }
+    }
+
+    /// <summary>None beside a PersistentVolume, with which a claim may stand for other data than its named volume.
+    /// </summary>
+    private static IEnumerable<ExistingObject> Claims(string space, IEnumerable<string> origins)
+    {
+        var names = origins.Select(origin => origin.Split('/')).ToLookup(parts => parts[0], parts => parts[^1]);
+        return names.Contains("PersistentVolume")
+            ? []
+            : names[VolumeClaims.Kind].Select(name => new ExistingObject(space, VolumeClaims.Kind, name, null));
+    }
+}

@@ -1,0 +1,184 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Kubernetes.Translation;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>
+/// Decides whether a deployment installs or upgrades a chart, and orders its hooks through dependencies, which the
+/// managers enforce without a client. All state is in labels, so the same files give the same plan again. Pure.
+/// </summary>
+internal sealed class HelmRelease
+{
+    /// <summary>On every service until the first upgrade: the digest of the installed files.</summary>
+    private const string InstallLabel = "com.swarmnet.manifest.install";
+
+    /// <summary>On the container of a hook, so that a new value runs it again.</summary>
+    private const string RunLabel = "com.swarmnet.manifest.run";
+
+    private readonly NamespacePlan _space;
+    private readonly Dictionary<string, ServiceDto> _live;
+    private readonly string _digest = "";
+    private readonly string _action = HelmHook.Upgrade;
+    private readonly bool _forcesUpgrade;
+    private readonly bool _isUnfinished;
+    private bool _repeatsRelease;
+
+    /// <param name="missed">forces an upgrade: the earlier attempt that <see cref="MissesUpgrade"/></param>
+    public HelmRelease(NamespacePlan space, StackState state, HelmRelease? missed = null)
+    {
+        (_space, _forcesUpgrade) = (space, missed is not null);
+        _live = state.Services.Where(service => StackNames.Of(service) == space.Stack.Name)
+            .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);
+        Plan = space.Stack with { IsFromManifests = true };
+        if (space.Hooks.IsEmpty)
+            return;
+        // A service that the files no longer have keeps the labels of an earlier release.
+        var origins = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
+        var own = _live.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
+        _isUnfinished = _live.Count == 0 || own.Exists(IsUnfinishedInstallHook);
+        if (!_isUnfinished)
+            Plan = Plan with
+            {
+                Secrets = Kept(Plan.Secrets, state.Secrets), Configs = Kept(Plan.Configs, state.Configs),
+            };
+        if (!Plan.Services.Any(IsHookJob))
+            return;
+        _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
+        _repeatsRelease = !_forcesUpgrade && own.Count > 0
+            && own.TrueForAll(service => service.Spec.Labels!.GetValueOrDefault(InstallLabel) == _digest);
+        if (_isUnfinished || _repeatsRelease)
+            _action = HelmHook.Install;
+        Plan = Plan with { Services = [.. Ordered()] };
+    }
+
+    public StackPlan Plan { get; }
+
+    /// <summary>
+    /// The plan repeats the last release, but changes something that the digest does not cover: the value of a secret
+    /// or config, a setting of a Service, or the image behind a tag.
+    /// </summary>
+    /// <param name="steps">of <see cref="Plan"/>, with their images resolved</param>
+    public bool MissesUpgrade(StackSteps steps) => _repeatsRelease && !_isUnfinished
+        && (steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
+            || steps.Names.Any(step => step is { Before: not null, IsChange: true })
+            || steps.Services.Any(HasNewImage));
+
+    private static bool HasNewImage(ServiceStep step) => step.Before is { } before
+        && before.Spec.TaskTemplate.Containers().Zip(step.Wanted.TaskTemplate.Containers()).Any(pair =>
+            pair.First.Image?.Split('@') is [_, var old] && pair.Second.Image?.Split('@') is [_, var next]
+            && old != next);
+
+    /// <summary>Without the values of secrets, which a reader of the label could otherwise guess.</summary>
+    private static string DigestOf(StackPlan plan)
+    {
+        var parts = plan.Services.Select(service => ServiceClient.ToJson(service.Spec)!.ToJsonString())
+            .Concat(plan.ServiceNames.Select(name => name.Spec.Name))
+            .Concat(plan.Secrets.Concat(plan.Configs).Select(file => file.Name));
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', parts))), 0, 8);
+    }
+
+    private static string? OutcomeOf(ServiceDto? job) => job?.JobStatus?.Runs is [.., var last] ? last.Outcome : null;
+
+    private static PlannedService WithLabel(PlannedService service, string label, string value) => service with
+    {
+        Spec = service.Spec with { Labels = Sorted(service.Spec.Labels).SetItem(label, value) },
+    };
+
+    private static ImmutableSortedDictionary<string, string> Sorted(IReadOnlyDictionary<string, string>? labels) =>
+        labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
+
+    private bool IsUnfinishedInstallHook(ServiceDto service) => service.Spec.Labels!.ContainsKey(InstallLabel)
+        && service.Spec.Labels.TryGetValue(WorkloadLabels.Hook, out var phase)
+        && HookOf(service.Spec.Labels)?.Events.Contains(phase) == true && OutcomeOf(service) != "complete";
+
+    private HelmHook? HookOf(IReadOnlyDictionary<string, string>? labels) =>
+        _space.Hooks.GetValueOrDefault(StackNames.OriginOf(labels) ?? "");
+
+    private bool IsHookJob(PlannedService service) => HookOf(service.Spec.Labels) is not null
+        && service.Spec.Mode?.ReplicatedJob is not null
+        && ServiceOptions.Schedule.Read(service.Spec.Labels).Length == 0;
+
+    /// <summary>Charts use an install hook to generate a password only once.</summary>
+    private ImmutableArray<PlannedFile> Kept(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
+    {
+        var names = existing.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        return [.. planned.Select(file => IsKept(file) ? file with { Request = null } : file)];
+
+        bool IsKept(PlannedFile file) => file.Request is { Templating: null }
+            && HookOf(file.Request.Labels) is not null && names.Contains(file.Name);
+    }
+
+    /// <summary>Each service follows those that it waits for, so it never sees their previous run.</summary>
+    private IEnumerable<PlannedService> Ordered()
+    {
+        string[] previous = [];
+        foreach (var hook in HooksOf($"pre-{_action}"))
+        {
+            yield return After(hook, previous);
+            previous = [$"{hook.Spec.Name}:completed"];
+        }
+        var workloads = Plan.Services.RemoveAll(IsHookJob);
+        // A hook that keeps running, such as a database, is there for the hook jobs.
+        foreach (var workload in workloads)
+            yield return After(workload, HookOf(workload.Spec.Labels) is null ? previous : []);
+        var servers = workloads.Where(one => one.Spec.Mode?.ReplicatedJob is null).Select(one => one.Spec.Name!);
+        previous = [.. previous.Concat(servers).Take(Core.Model.StartOrder.MaxServices)];
+        foreach (var hook in HooksOf($"post-{_action}"))
+        {
+            yield return After(hook, previous);
+            previous = [$"{hook.Spec.Name}:completed"];
+        }
+    }
+
+    private PlannedService After(PlannedService service, string[] awaited)
+    {
+        if (_action == HelmHook.Install)
+            service = WithLabel(service, InstallLabel, _digest);
+        var label = ServiceOptions.DependsOn.Label;
+        if (service.Spec.Labels!.GetValueOrDefault(label) is { Length: > 0 } own)
+            awaited = [own, .. awaited];
+        return awaited.Length == 0 ? service : WithLabel(service, label, string.Join(',', awaited));
+    }
+
+    private IEnumerable<PlannedService> HooksOf(string phase) => Plan.Services
+        .Where(service => IsHookJob(service) && HookOf(service.Spec.Labels)!.Events.Contains(phase))
+        .OrderBy(service => HookOf(service.Spec.Labels)!.Weight).ThenBy(service => service.Key, StringComparer.Ordinal)
+        .Select(service => service with { Spec = ForPhase(service.Spec, phase) });
+
+    private ServiceSpecDto ForPhase(ServiceSpecDto spec, string phase)
+    {
+        var isSecondRun = phase == $"post-{_action}" && HookOf(spec.Labels)!.Events.Contains($"pre-{_action}");
+        var name = isSecondRun ? ObjectNames.OfService($"{spec.Name}-post") : spec.Name!;
+        var container = spec.TaskTemplate!.ContainerSpec!;
+        return spec with
+        {
+            Name = name,
+            // An expired job would block the services that wait for it, and the next deployment would repeat it.
+            Labels = Sorted(spec.Labels).SetItem(WorkloadLabels.Hook, phase).Remove(ServiceOptions.TimeToLive.Label),
+            TaskTemplate = spec.TaskTemplate with
+            {
+                ContainerSpec = container with { Labels = Sorted(container.Labels).SetItem(RunLabel, RunOf(name)) },
+            },
+        };
+    }
+
+    private string RunOf(string name)
+    {
+        var job = _live.GetValueOrDefault(name);
+        var release = _action == HelmHook.Install ? HelmHook.Install : _digest;
+        var last = job?.Spec.TaskTemplate?.ContainerSpec?.Labels?.GetValueOrDefault(RunLabel) ?? "";
+        if (last.StartsWith(release, StringComparison.Ordinal) && OutcomeOf(job) != "failed" && !_forcesUpgrade)
+        {
+            _repeatsRelease = true;
+            return last;
+        }
+        return $"{release}.{(job?.JobStatus?.JobIteration.Index ?? 0) + 1}";
+    }
+}

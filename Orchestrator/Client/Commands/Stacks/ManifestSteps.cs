@@ -1,0 +1,44 @@
+using Orchestrator.Client.Commands.Kubernetes;
+using Orchestrator.Client.Kubernetes;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Translates the manifests of a stack against the state of their namespaces. Nothing is changed.</summary>
+internal static class ManifestSteps
+{
+    public static async Task<IReadOnlyList<NamespaceStep>> MakeAsync(
+        TargetNamespaces targets, string stack, ImmutableArray<Manifest> manifests, bool prunes, CancellationToken ct)
+    {
+        var states = new Dictionary<string, StackState>(StringComparer.Ordinal);
+        var names = manifests.Where(one => !KubeKind.Of(one).IsClusterWide)
+            .Select(one => one.Namespace.Length > 0 ? one.Namespace : targets.Current);
+        foreach (var name in names.Distinct().Where(targets.Exists))
+            states[name] = await targets.ReadStateAsync(name, isDefined: false, ct);
+        var plan = ManifestFiles.Plan(targets.In(targets.Current), stack, targets.Current, manifests,
+            [.. states.SelectMany(pair => ExistingObjects.In(pair.Key, pair.Value, stack))]);
+        var steps = new List<NamespaceStep>();
+        foreach (var space in plan.Namespaces)
+        {
+            var state = states.GetValueOrDefault(space.Namespace)
+                ?? await targets.ReadStateAsync(space.Namespace, space.IsDefined, ct);
+            steps.Add(await StepAsync(targets, space, state, prunes, ct));
+        }
+        return steps;
+    }
+
+    private static async Task<NamespaceStep> StepAsync(
+        TargetNamespaces targets, NamespacePlan space, StackState state, bool prunes, CancellationToken ct)
+    {
+        var run = targets.In(space.Namespace);
+        var release = new HelmRelease(space, state);
+        state = await state.CompareSecretsAsync(run, release.Plan, ct);
+        var step = await CheckAsync(release);
+        if (release.MissesUpgrade(step.Steps))
+            step = await CheckAsync(new HelmRelease(space, state, missed: release));
+        ComposeFiles.Tell(run, ChartPasswords.Warnings(space, step.Steps));
+        return step;
+
+        Task<NamespaceStep> CheckAsync(HelmRelease one) => targets.CheckAsync(
+            space.Namespace, space.Quota, one.Plan, state, StackSteps.Between(one.Plan, state, prunes), ct);
+    }
+}

@@ -1,0 +1,12 @@
+namespace Orchestrator.Client.Kubernetes;
+
+/// <summary>A Secret, ConfigMap or PersistentVolumeClaim that is in the cluster, but not in the files.</summary>
+/// <param name="Stack">the prefix of its names; null if it was applied, or created key by key</param>
+public sealed record ExistingObject(string Namespace, string Kind, string Name, string? Stack)
+{
+    /// <summary>The names of its secrets or configs.</summary>
+    public ImmutableArray<string> Files { get; init; } = [];
+
+    /// <summary>Lacks a key that is known only by the hash in a name.</summary>
+    public ImmutableArray<string> Keys { get; init; } = [];
+}

@@ -1,0 +1,52 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using System.Text.Unicode;
+
+namespace Orchestrator.Client.Kubernetes;
+
+/// <summary>Decodes concatenated manifests, each of which may be UTF-8 or UTF-16.</summary>
+internal static partial class JoinedEncodings
+{
+    /// <returns>the text without the byte order marks of its files</returns>
+    /// <inheritdoc cref="SavedText.Decode"/>
+    public static string Decode(byte[] content)
+    {
+        var (text, start) = (new StringBuilder(), 0);
+        // Latin-1 maps each byte to one character, so that patterns can search the bytes.
+        var marks = Utf16Start().Matches(Encoding.Latin1.GetString(content)).Select(mark => mark.Index);
+        foreach (var end in marks.Append(content.Length))
+        {
+            var piece = content.AsSpan(start..end);
+            var length = Utf16Length(piece);
+            text.Append(SavedText.Decode(piece[..length])).Append(SavedText.Decode(piece[length..]));
+            start = end;
+        }
+        return FileMark().Replace(text.ToString(), "");
+    }
+
+    /// <summary>UTF-8 has no NUL bytes, so it can start only after the last one.</summary>
+    private static int Utf16Length(ReadOnlySpan<byte> piece)
+    {
+        if (piece is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]))
+            return 0;
+        var tail = (piece.LastIndexOf((byte)0) + 2) & ~1;
+        if (tail >= piece.Length)
+            return piece.Length;
+        if (piece[..tail] is [.., 10, 0] or [.., 0, 10] && Utf8.IsValid(piece[tail..]))
+            return tail;
+        var starts = Utf8Start().Matches(Encoding.Latin1.GetString(piece[tail..]));
+        return tail + starts.FirstOrDefault(start => start.Index % 2 == 0)?.Index ?? piece.Length;
+    }
+
+    /// <summary>Two adjacent characters can have the bytes of a mark, so ASCII must follow it.</summary>
+    [GeneratedRegex(@"\xFF\xFE(?:#\x00|(?:[\t-~]\x00){2})|\xFE\xFF(?:\x00#|(?:\x00[\t-~]){2})")]
+    private static partial Regex Utf16Start();
+
+    [GeneratedRegex(@"(?=\xEF\xBB\xBF|[\r\n]{0,4}(?:---|apiVersion:|kind:|# [ -~]{2}|\{\s{0,16}""[a-z])|\n\z)")]
+    private static partial Regex Utf8Start();
+
+    /// <summary>After indentation or an opening quote, a mark belongs to a file that is embedded as a value.</summary>
+    [GeneratedRegex(
+        @"^\uFEFF+|\uFEFF(?<!^ +.|: ?[""'].)(?=---|apiVersion:|kind:|metadata:|[#{\r\n])", RegexOptions.Multiline)]
+    private static partial Regex FileMark();
+}

@@ -1,0 +1,51 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>Finds the Helm hooks of a stack, and warns where they differ from Helm's.</summary>
+internal static class HookTranslation
+{
+    /// <returns>the hooks by their <c>Kind/name</c></returns>
+    public static ImmutableDictionary<string, HelmHook> Of(ObjectSet set)
+    {
+        var hooks = ImmutableDictionary.CreateBuilder<string, HelmHook>(StringComparer.Ordinal);
+        if (set.IsIncremental)
+            return hooks.ToImmutable();
+        foreach (var one in set.All(KeyFiles.Secret).Concat(set.All(KeyFiles.ConfigMap)))
+        {
+            if (HelmHook.Of(one.Annotations) is not { } hook || hook.IsFor(HelmHook.Upgrade))
+                continue;
+            hooks[one.Origin] = hook;
+            one.Root.Warn("is an install hook, so later deployments do not change its values");
+        }
+        var awaited = set.Workloads.SelectMany(Awaited).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        foreach (var workload in set.Workloads)
+        {
+            var source = workload.Source;
+            if (HelmHook.Of(source.Annotations) is not { } hook)
+                continue;
+            if (Awaited(workload).Any() || awaited.Contains(workload.ServiceName))
+            {
+                source.Root.Warn($"is not treated as a hook, because {ServiceOptions.DependsOn.Label} sets its order");
+                continue;
+            }
+            hooks[source.Origin] = hook;
+            var policy = source.Annotations["helm.sh/hook-delete-policy"].Text;
+            if (workload.Spec["ttlSecondsAfterFinished"].Exists || policy is not (null or "before-hook-creation"))
+                source.Root.Warn("the hook is not deleted after its run, so its result and log stay available");
+        }
+        return hooks.ToImmutable();
+    }
+
+    public static void WarnOfNamespaces(ObjectSet[] sets)
+    {
+        if (sets.Count(set => set.Workloads.Count > 0) < 2)
+            return;
+        foreach (var workload in sets.SelectMany(set => set.Workloads))
+            if (HelmHook.Of(workload.Source.Annotations) is not null)
+                workload.Source.Root.Warn("the hook ignores the workloads and changes of other namespaces");
+    }
+
+    private static IEnumerable<string> Awaited(Workload workload) =>
+        ServiceOptions.DependsOn.Read(workload.Source.Annotations.Map).Select(after => after.Service);
+}

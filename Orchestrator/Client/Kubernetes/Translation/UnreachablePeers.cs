@@ -1,0 +1,70 @@
+using System.Buffers.Text;
+using System.Text;
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>Warns about calls that work only in Kubernetes: to another namespace, and to its API.</summary>
+internal static partial class UnreachablePeers
+{
+    private const string Remedy = "each namespace has its own network. Deploy both into one namespace, or use an "
+        + "Ingress or a published port";
+
+    public static void WarnOfNamespaces(IReadOnlyList<KubernetesObject> objects)
+    {
+        var withPods = objects.Where(one => NamespaceTranslation.WorkloadKinds.Contains(one.Kind))
+            .Select(one => one.Namespace).ToHashSet(StringComparer.Ordinal);
+        foreach (var one in objects)
+        {
+            if (one.Kind == "Service" && withPods.Any(space => space != one.Namespace))
+                one.Root.Warn($"is reachable only from pods of its own namespace: {Remedy}");
+            foreach (var (key, field) in one.Root.Entries.Where(entry => entry.Key is "spec" or "data" or "stringData"))
+                Scan(field, one.Namespace, isEncoded: one.Kind == KeyFiles.Secret && key == "data");
+        }
+    }
+
+    /// <summary>Most charts have a service account, but only those that call the API grant it permissions.</summary>
+    public static void WarnOfApiClients(IEnumerable<Workload> workloads, ImmutableArray<Manifest> manifests)
+    {
+        var byKind = manifests.Where(one => one.Kind.Contains("Role", StringComparison.Ordinal)).ToLookup(
+            one => one.Kind.Replace("Cluster", "", StringComparison.Ordinal), one => Field.Of(one, new()));
+        var empty = byKind["Role"].Where(role => role["rules"].Items.Length == 0)
+            .Select(role => (role["kind"].Text, role["metadata"]["name"].Text)).ToHashSet();
+        var accounts = byKind["RoleBinding"]
+            .Where(binding => !empty.Contains((binding["roleRef"]["kind"].Text, binding["roleRef"]["name"].Text)))
+            .SelectMany(binding => binding["subjects"].Items)
+            .Where(subject => subject["kind"].Text == "ServiceAccount").Select(subject => subject["name"].Text)
+            .ToHashSet();
+        foreach (var workload in workloads)
+            if (accounts.Contains(workload.Pod["serviceAccountName"].Text ?? "default")
+                && workload.Pod["automountServiceAccountToken"].Flag != false)
+                workload.Source.Root.Warn($"{workload.Source.Name} probably calls the Kubernetes API, because its "
+                    + "service account has a role. Such calls fail: turn off the features that need them, such as "
+                    + "discovery and reloading sidecars");
+    }
+
+    private static void Scan(Field field, string space, bool isEncoded)
+    {
+        foreach (var child in field.Items.Concat(field.Entries.Select(entry => entry.Field)))
+            Scan(child, space, isEncoded);
+        var text = field.Text ?? "";
+        if (isEncoded && Base64.IsValid(text))
+            text = Encoding.UTF8.GetString(Convert.FromBase64String(text));
+        if (!text.Contains(".svc", StringComparison.Ordinal))
+            return;
+        var lines = text.Split('\n').Where(line => !line.TrimStart().StartsWith('#'));
+        foreach (var host in lines.SelectMany(line => ServiceHost().Matches(line)))
+        {
+            var other = host.Groups["space"].Value;
+            if (host.Value == "kubernetes.default.svc")
+                field.Warn($"calls to {host.Value} fail: there is no Kubernetes API");
+            else if (other != space && host.Value != $"{ClusterDomain.DnsServer}.svc")
+                field.Warn($"{host.Value} is in namespace {other}, and does not resolve in {space}: {Remedy}");
+        }
+    }
+
+    [GeneratedRegex(@"(?<![\w-])[a-z0-9-]{1,63}\.(?<space>[a-z0-9-]{1,63})\.svc(?=\.cluster\.local|[^\w.-]|$)")]
+    private static partial Regex ServiceHost();
+}

@@ -1,0 +1,48 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Images;
+
+/// <summary>Chooses the registry credentials of a service. Pure.</summary>
+internal static class PullCredentials
+{
+    /// <summary>Pull secrets are parsed for each task that is assigned.</summary>
+    private const int MaxSecretBytes = 64 * 1024;
+    private const int MaxSecrets = 16;
+
+    /// <summary>The stored credentials, or else those in the current version of a pull secret.</summary>
+    /// <returns>the header for one of the images; empty if there is none</returns>
+    public static string For(StateSnapshot state, Service service, params IEnumerable<string> images)
+    {
+        var stored = service.RegistryAuth.Length == 0
+            ? ""
+            : RegistryCredentials.HeaderForAny(images, service.RegistryAuth);
+        if (stored is not ("" or RegistryCredentials.None)
+            || !service.Spec.Labels.TryGetValue(WorkloadLabels.PullSecrets, out var names))
+            return stored;
+        var secrets = names.Split(',').Take(MaxSecrets).Select(state.In(service.Namespace).SecretNamed)
+            .OfType<Secret>().Where(secret => secret.Data.Length <= MaxSecretBytes).ToArray();
+        return images.SelectMany(image => secrets.Select(secret => Find(secret, image)))
+            .FirstOrDefault(found => found is not null)?.ToHeader() ?? stored;
+    }
+
+    private static RegistryCredentials? Find(Secret secret, string image)
+    {
+        if (!ImageName.TryParse(image, out var name))
+            return null;
+        try
+        {
+            var config = JsonNode.Parse(SavedText.Decode(secret.Data.Span)) as JsonObject;
+            // The older format, .dockercfg, has the logins at the top level.
+            return RegistryLogins.Find(config?["auths"] ?? config, RegistryLogins.ServerOf(name.Registry));
+        }
+        catch (Exception e) when (e is JsonException or FormatException or ArgumentException
+            or InvalidOperationException)
+        {
+            return null; // the pull is anonymous, and the task reports the registry's refusal
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using System.Text;
+using System.Text.Json.Nodes;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>Reads the object <c>auths</c> of Docker's <c>config.json</c>.</summary>
+public static class RegistryLogins
+{
+    /// <returns>null if there are no credentials for the server</returns>
+    /// <exception cref="FormatException">its field <c>auth</c> is invalid</exception>
+    public static RegistryCredentials? Find(JsonNode? logins, string server)
+    {
+        if ((logins as JsonObject)?.FirstOrDefault(entry => IsSame(entry.Key, server)).Value is not JsonObject login)
+            return null;
+        var (user, password) = (Text(login["username"]), Text(login["password"]));
+        if (Text(login["auth"]) is { } pair)
+            (user, password) = Decode(pair);
+        var found = new RegistryCredentials
+        {
+            User = user, Password = password, IdentityToken = Text(login["identitytoken"]), Server = server,
+            RegistryToken = Text(login["registrytoken"]),
+        };
+        return found.IsEmpty ? null : found;
+    }
+
+    /// <summary>The server name under which Docker stores the credentials of a registry.</summary>
+    public static string ServerOf(string registry) =>
+        registry == ImageName.DockerHub ? RegistryCredentials.DockerHubServer : registry;
+
+    /// <summary>Ignores a scheme and a path, which users and older clients add.</summary>
+    public static bool IsSame(string key, string server) =>
+        RegistryCredentials.HostOf(key).Equals(RegistryCredentials.HostOf(server), StringComparison.OrdinalIgnoreCase);
+
+    public static string? Text(JsonNode? node) =>
+        node is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0 ? text : null;
+
+    private static (string User, string Password) Decode(string pair)
+    {
+        var text = Encoding.UTF8.GetString(Convert.FromBase64String(pair)).TrimEnd('\0');
+        var colon = text.IndexOf(':');
+        return colon > 0 ? (text[..colon], text[(colon + 1)..]) : throw new FormatException("expected USER:PASSWORD");
+    }
+}
