@@ -68,6 +68,17 @@ public sealed class HelmHookTests
     }
 
     [Test]
+    public async Task A_changed_secret_starts_no_update_before_the_hook()
+    {
+        var objects = Hooks + Deployment("web", container: "envFrom: [{ secretRef: { name: db } }]");
+        foreach (var value in (string[])["a", "b", "c"])
+            await RunsOfAsync(objects + Secret("db", $"k: {value}"));
+        var (web, secret) = (cluster.Service("s_web"), cluster.State.SecretNamed("s_db.k")!);
+        var first = cluster.State.RevisionsOf(web.Id).First(revision => revision.Spec.Template.Container.Secrets[0].Id == secret.Id);
+        Assert.That(first.Meta.Version, Is.GreaterThan(cluster.State.RevisionsOf(cluster.Service("s_migrate").Id).Last().Meta.Version));
+    }
+
+    [Test]
     public async Task A_failed_hook_is_retried_and_a_failed_installation_stays_an_installation()
     {
         await RunsOfAsync(Hooks + Web(1), failing: "s_seed");

@@ -68,7 +68,17 @@ internal sealed class HelmRelease
     public bool MissesUpgrade(StackSteps steps) => _repeatsRelease && !_isUnfinished
         && (steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
             || steps.Names.Any(step => step is { Before: not null, IsChange: true })
-            || steps.Services.Any(HasNewImage));
+            || steps.Services.Any(HasNewImage) || UsesOldVersions(steps));
+
+    /// <summary>A deployment was interrupted between a rotation and the update of its services.</summary>
+    private static bool UsesOldVersions(StackSteps steps)
+    {
+        var current = steps.Secrets.Concat(steps.Configs).Select(file => file.Before?.Id).ToHashSet();
+        return steps.Services.SelectMany(step => SpecContainers.Containers(step.Before?.Spec.TaskTemplate))
+            .SelectMany(one => (one.Secrets ?? []).Select(secret => secret.SecretId)
+                .Concat((one.Configs ?? []).Select(config => config.ConfigId)))
+            .Any(id => !current.Contains(id));
+    }
 
     private static bool HasNewImage(ServiceStep step) => step.Before is { } before
         && before.Spec.TaskTemplate.Containers().Zip(step.Wanted.TaskTemplate.Containers()).Any(pair =>

@@ -12,10 +12,12 @@ namespace Orchestrator.Manager.Api.Secrets;
 internal static class FileVersionWrites
 {
     /// <param name="next">what is wanted, made from the version that has the name now</param>
+    /// <param name="deferred">names of services that do not follow, because the caller updates them later</param>
     /// <returns>the version that has the name then: not a new one when the content is what is wanted</returns>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
-        ManagerContext manager, FileKind kind, string name, Func<TaskFile, TaskFile> next, CancellationToken ct) =>
-        PutAsync(manager, kind, name, versions => next(versions[0]), ct);
+        ManagerContext manager, FileKind kind, string name, Func<TaskFile, TaskFile> next, string[] deferred,
+        CancellationToken ct) =>
+        PutAsync(manager, kind, name, versions => next(versions[0]), deferred, ct);
 
     /// <param name="number">of the version whose data is wanted again; null: of the one before the newest</param>
     /// <inheritdoc cref="AddAsync"/>
@@ -34,7 +36,7 @@ internal static class FileVersionWrites
                     ? labels.SetItem(FileLabels.AllowEmpty, "true")
                     : labels,
             };
-        }, ct);
+        }, deferred: [], ct);
 
     private static TaskFile Find(FileKind kind, TaskFile[] versions, ulong? number)
     {
@@ -48,7 +50,8 @@ internal static class FileVersionWrites
 
     /// <param name="wantedOf">from all versions, newest first</param>
     private static async Task<(FileId Id, bool IsNew)> PutAsync(
-        ManagerContext manager, FileKind kind, string name, Func<TaskFile[], TaskFile> wantedOf, CancellationToken ct)
+        ManagerContext manager, FileKind kind, string name, Func<TaskFile[], TaskFile> wantedOf, string[] deferred,
+        CancellationToken ct)
     {
         var id = FileId.From(manager.Ids.Next());
         var newest = id;
@@ -71,7 +74,8 @@ internal static class FileVersionWrites
                     state, secret with { Id = id }, now)) is { } problem)
                 throw ApiException.Bad(problem);
             newest = id;
-            return FileVersions.Succession(state, present, wanted with { Id = id }, now);
+            return FileVersions.Succession(state, present, wanted with { Id = id }, now).Where(change =>
+                !deferred.Contains(((change.Value as Service)?.Spec ?? (change.Value as ServiceRevision)?.Spec)?.Name));
         }, ct);
         return (newest, newest == id);
     }
