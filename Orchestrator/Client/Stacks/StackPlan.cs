@@ -29,6 +29,12 @@ public sealed record StackPlan
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>Sources of mounts with <c>rw</c> or <c>read_only: false</c>.</summary>
+    public ImmutableHashSet<string> ExplicitlyWritable { get; init; } = [];
+
+    /// <summary>Images that have a <c>build</c> section, but are not built by this deployment.</summary>
+    public ImmutableHashSet<string> BuildableImages { get; init; } = [];
+
     public required ImmutableArray<ComposeProblem> Warnings { get; init; }
 }
 

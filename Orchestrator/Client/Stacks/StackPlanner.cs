@@ -40,10 +40,7 @@ public static class StackPlanner
         root.Ignore("models", "run the model as a service instead");
         var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
         var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
-        var stack = new Stack(root, input.Name, reading, services)
-        {
-            Builds = input.Builds, Namespace = input.Namespace,
-        };
+        var stack = new Stack(root, input.Name, reading, services) { Builds = input.Builds };
         root.Close();
         ImmutableArray<PlannedService> planned =
             [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];
@@ -58,6 +55,8 @@ public static class StackPlanner
             Secrets = stack.Secrets.Wanted,
             Configs = stack.Configs.Wanted,
             LocalFolders = [.. stack.LocalFolders],
+            BuildableImages = [.. stack.BuildableImages],
+            ExplicitlyWritable = [.. stack.ExplicitlyWritable],
             Folder = folder,
             ProjectPaths = stack.ProjectPaths.ToImmutableSortedDictionary(
                 path => path.Key, path => path.Value is ['~', ..] ? path.Value : Relative(path.Key, folder),

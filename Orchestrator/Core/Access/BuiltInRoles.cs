@@ -20,11 +20,11 @@ internal static class BuiltInRoles
         Permission.Each(Update, "certificate", "config", "secret", "service", "task-archive", "volume"),
         Permission.Each(
             Delete, "config", "deploy-webhook", "network", "secret", "service", "service-account", "volume"),
-        Permission.Each(Create, "service-name", "volume-backup"),
+        Permission.Each(Create, "built-image", "service-name", "volume-backup"),
         Permission.Each(Update, "service-name", "volume-backup"),
         Permission.Each(Delete, "service-name", "volume-backup"),
         Permission.Each(Rollback, "config", "secret", "service"),
-        Permission.Each(Plan, "service"),
+        Permission.Each(Plan, "built-image", "service"),
         Permission.Each(Prune, "network"));
 
     private static readonly AccessRole Operator = new(

@@ -23,6 +23,7 @@ internal static class PermissionCatalog
         On("volume-backup", Read, Create, Update, Delete),
         On("deploy-webhook", Read, Create, Delete),
         On("service-account", Read, Create, Delete),
+        On("built-image", Create, Plan),
         On("task-archive", Read, Update),
         Permission.Each(Create, "exec", "port-forward"),
         Permission.Each(Read, "audit", "event", "image", "info", "log", "node", "overview", "task", "usage"),

@@ -57,6 +57,13 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
         return _reference;
     }
 
+    /// <exception cref="CliException">the manager would refuse the push</exception>
+    public async Task CheckAsync(CancellationToken ct)
+    {
+        using var api = PushedImageClient.OpenPatient(run);
+        await PlanAsync(api, [], ct);
+    }
+
     private static bool IsUsable(NodeImageResultDto node) => node is { Skipped: null, Error: null };
 
     private Task<ImagePushPlanDto> PlanAsync(ApiClient api, IReadOnlyList<string> nodes, CancellationToken ct)

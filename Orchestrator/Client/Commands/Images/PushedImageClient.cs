@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Images;
 
@@ -21,7 +22,7 @@ internal static class PushedImageClient
 
     public static Task<ImagePushPlanDto> PlanPushAsync(
         this ApiClient api, ImagePushRequestDto request, CancellationToken ct) => api.PostAsync(
-        $"{Root}/plan", ApiBody.Of(request, ClusterImageJson.Wire.ImagePushRequestDto),
+        $"{RootOf(request.Image)}/plan", ApiBody.Of(request, ClusterImageJson.Wire.ImagePushRequestDto),
         ClusterImageJson.Wire.ImagePushPlanDto, ct);
 
     public static async Task<NodeImageResultDto> PushImageAsync(
@@ -29,7 +30,8 @@ internal static class PushedImageClient
         CancellationToken ct)
     {
         using var body = new ChunkContent(transfer);
-        var path = ApiQuery.With($"{Root}/push", ("image", image), ("node", node), ("tagged-at", Text(taggedAt)));
+        var path = ApiQuery.With(
+            $"{RootOf(image)}/push", ("image", image), ("node", node), ("tagged-at", Text(taggedAt)));
         return await api.UploadAsync(path, body, ClusterImageJson.Wire.NodeImageResultDto, ct);
     }
 
@@ -43,6 +45,9 @@ internal static class PushedImageClient
         ApiQuery.With(
             $"{Root}/prune", [("older-than", Text(minAgeSeconds)), .. nodes.Select(node => ("node", (string?)node))]),
         null, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto, ct);
+
+    private static string RootOf(string image) =>
+        PrivateImages.OwnerOf(image) is null ? Root : "/swarmnet/v1/built-images";
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 

@@ -1,13 +1,16 @@
 using Orchestrator.Client.Commands.Images;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the images of a stack with the local Docker engine, and pushes them to the nodes.</summary>
-internal static class StackBuild
+internal sealed class StackBuild(Invocation run) : IDisposable
 {
     public const string FlagName = "--build";
+
+    private readonly List<ImageSource> _built = [];
 
     /// <inheritdoc cref="ComposeInput.Namespace"/>
     public static async Task<string> NamespaceAsync(Invocation run, CancellationToken ct)
@@ -23,7 +26,42 @@ internal static class StackBuild
         }
     }
 
-    public static async Task RunAsync(Invocation run, StackPlan plan, CancellationToken ct)
+    /// <summary>Builds the images, and writes their names into the plan's specs. The cluster is not changed.</summary>
+    /// <param name="builds">false: services only keep the images of earlier builds</param>
+    public static async Task<StackBuild> PrepareAsync(Invocation run, StackPlan plan, bool builds, CancellationToken ct)
+    {
+        var names = await BuildNames.ChooseAsync(run, plan, ct);
+        foreach (var container in plan.Services.SelectMany(service => service.Spec.TaskTemplate.Containers()))
+            container.Image = names.GetValueOrDefault(container.Image ?? "") ?? container.Image;
+        var images = new StackBuild(run);
+        try
+        {
+            if (builds)
+                await images.BuildAsync(plan, names, ct);
+            return images;
+        }
+        catch
+        {
+            images.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Moves the tags, so it must follow the validation of the deployment.</summary>
+    public async Task PushAsync(CancellationToken ct)
+    {
+        var pushes = _built.ConvertAll(source =>
+            new ImagePush(run, source.Archive, source.Images[0].Key, source.Images[0].Value) { IsBuild = true });
+        // No tag moves if the manager refuses a later image.
+        foreach (var push in pushes.Skip(1))
+            await push.CheckAsync(ct);
+        foreach (var push in pushes)
+            await push.RunAsync([], ct);
+    }
+
+    public void Dispose() => _built.ForEach(source => source.Dispose());
+
+    private async Task BuildAsync(StackPlan plan, Dictionary<string, string> names, CancellationToken ct)
     {
         var builds = plan.Services.Where(service => service.Build is not null)
             .DistinctBy(service => service.Build!.Image).ToList();
@@ -33,18 +71,38 @@ internal static class StackBuild
             return;
         }
         await ImageCommands.RequireSupportAsync(run, ct);
-        // A failed build must leave the cluster unchanged, so all builds precede the first push.
         await using var output = run.Context.OpenErrorOutput();
         foreach (var (key, build) in builds.Select(service => (service.Key, service.Build!)))
         {
+            // A concurrent build for another namespace may take the file's tag in the same engine.
+            var tag = names.GetValueOrDefault(build.Image, build.Image);
+            string[] ownTag = tag == build.Image ? [] : [$"--tag={tag}"];
             string[] quiet = run.IsOn("--quiet") ? ["--quiet"] : [];
-            if (await run.Context.RunDocker(["build", .. quiet, .. build.Arguments], output, ct) != 0)
+            if (await run.Context.RunDocker(["build", .. quiet, .. ownTag, .. build.Arguments], output, ct) != 0)
                 throw new CliException(ExitCode.Failed, $"building service {key} failed, so nothing was deployed");
+            _built.Add(await ImageSource.FromEngineAsync(run, tag, ct));
+            Pin(plan, tag, _built[^1].Images[0].Value.Config);
         }
-        foreach (var tag in builds.Select(service => service.Build!.Image))
+    }
+
+    private static void Pin(StackPlan plan, string tag, ImageConfig image)
+    {
+        foreach (var task in plan.Services.Select(service => service.Spec.TaskTemplate!))
         {
-            using var source = await ImageSource.FromEngineAsync(run, tag, ct);
-            await new ImagePush(run, source.Archive, tag, source.Images[0].Value) { IsBuild = true }.RunAsync([], ct);
+            if (task.ContainerSpec!.Image == tag)
+            {
+                task.Placement ??= new PlacementDto();
+                task.Placement.Platforms ??=
+                    [new PlatformDto { Os = image.Platform.Os, Architecture = image.Platform.Condition }];
+            }
+            foreach (var container in task.Containers().Where(container => container.Image == tag))
+                container.Image = $"{tag}@{image.Digest}";
         }
+    }
+
+    public static async Task RunAsync(Invocation run, StackPlan plan, CancellationToken ct)
+    {
+        using var images = await PrepareAsync(run, plan, builds: true, ct);
+        await images.PushAsync(ct);
     }
 }

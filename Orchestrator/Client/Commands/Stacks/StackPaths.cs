@@ -53,7 +53,7 @@ internal static class StackPaths
     public static PathBindRequestDto? BindRequest(Invocation run, StackSteps steps)
     {
         var paths = steps.ProjectPaths.RemoveRange(steps.ProjectPaths.Keys.Where(run.Context.IsOnSharedFileSystem));
-        if (paths.IsEmpty)
+        if (paths.IsEmpty || !steps.Services.Any(step => step.IsChange))
             return null;
         return new PathBindRequestDto
         {
@@ -67,7 +67,7 @@ internal static class StackPaths
     /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
     public static async Task<ImmutableArray<string>> BindAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
-        if (!steps.Services.Any(step => step.IsChange) || BindRequest(run, steps) is not { Paths: { } paths } request)
+        if (BindRequest(run, steps) is not { Paths: { } paths } request)
             return steps.NewFolders;
         BoundPathsDto bound;
         try

@@ -18,6 +18,8 @@ internal static class ServiceBuild
     {
         if (!stack.Builds)
         {
+            if (image is not null && service.Has(Key))
+                stack.BuildableImages.Add(image);
             service.Ignore(Key, "use stack deploy --build to build the image and push it to the nodes");
             return null;
         }
@@ -40,10 +42,8 @@ internal static class ServiceBuild
         return planned;
     }
 
-    /// <summary>For a service without <c>image</c>. A namespace has no underscore, so the prefix is unique.</summary>
-    public static string ImageNameOf(string key, Stack stack) =>
-        (stack.Namespace.Length == 0 ? "" : $"swarmnet-ns_{stack.Namespace}_")
-        + stack.Marks.NameOf(key).ToLowerInvariant();
+    /// <summary>For a service without <c>image</c>.</summary>
+    public static string ImageNameOf(string key, Stack stack) => stack.Marks.NameOf(key).ToLowerInvariant();
 
     /// <summary>A Git repository or a remote archive, which the builder downloads.</summary>
     public static bool IsRemote(string context) => context.Contains("://", StringComparison.Ordinal)

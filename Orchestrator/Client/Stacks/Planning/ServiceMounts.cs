@@ -51,6 +51,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         switch (option)
         {
             case "rw":
+                stack.ExplicitlyWritable.Add(mount.Source ?? "");
                 return;
             case "ro":
                 mount.ReadOnly = true;
@@ -80,7 +81,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             return null;
         var type = part.Word("type", "volume", "bind", Tmpfs);
         var (source, target) = (part.Text("source"), part.Text("target"));
-        var readOnly = part.Flag("read_only") ?? false;
+        var readOnly = part.Flag("read_only");
         var consistency = part.Text("consistency");
         var (bind, volume, memory) = (part.Part("bind"), part.Part("volume"), part.Part(Tmpfs));
         part.Close();
@@ -102,7 +103,9 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             : Create(type, source, target, part.PlaceOf("source"));
         if (mount is null)
             return null;
-        mount.ReadOnly = readOnly;
+        if (readOnly == false)
+            stack.ExplicitlyWritable.Add(mount.Source ?? "");
+        mount.ReadOnly = readOnly ?? false;
         mount.Consistency = consistency;
         mount.BindOptions = bind is null ? null : Bind(bind);
         mount.VolumeOptions = volume is null ? mount.VolumeOptions : Volume(volume, mount.VolumeOptions);

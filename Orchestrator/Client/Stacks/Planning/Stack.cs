@@ -34,8 +34,11 @@ internal sealed class Stack
     /// <inheritdoc cref="ComposeInput.Builds"/>
     public bool Builds { get; init; }
 
-    /// <inheritdoc cref="ComposeInput.Namespace"/>
-    public string Namespace { get; init; } = "";
+    /// <inheritdoc cref="StackPlan.BuildableImages"/>
+    public HashSet<string> BuildableImages { get; } = new(StringComparer.Ordinal);
+
+    /// <inheritdoc cref="StackPlan.ExplicitlyWritable"/>
+    public HashSet<string> ExplicitlyWritable { get; } = new(StringComparer.Ordinal);
 
     /// <summary>By image name: services may share a build.</summary>
     public Dictionary<string, PlannedBuild> BuiltImages { get; } = new(StringComparer.Ordinal);

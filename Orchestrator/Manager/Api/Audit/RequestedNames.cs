@@ -20,7 +20,8 @@ internal static class RequestedNames
         "/images/create" => Tagged(http, Query(http, http.Argument("fromImage").Length > 0 ? "fromImage" : "repo")),
         "/images/{**id}" when HttpMethods.IsPost(http.Request.Method) => OfImageAction(http),
         "/service-hooks/create" => Query(http, "service"),
-        "/swarmnet/v1/images/push" or "/swarmnet/v1/images/untag" => Query(http, "image"),
+        "/swarmnet/v1/images/push" or "/swarmnet/v1/built-images/push" or "/swarmnet/v1/images/untag" =>
+            Query(http, "image"),
         "/swarmnet/v1/paths/reset" => http.Argument("path"),
         _ => $"{http.RouteText("name")}{http.RouteText("host")} {http.RouteText("id")}".Trim(),
     };

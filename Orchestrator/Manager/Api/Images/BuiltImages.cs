@@ -1,13 +1,38 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Keeps one namespace's build out of another's services, although pushed tags are cluster-wide.</summary>
+/// <summary>Keeps one namespace's build out of another's services.</summary>
 internal static class BuiltImages
 {
+    private static readonly Permission PushAny = new(Verb.Create, "image");
+
+    /// <summary>A caller who may not push for the whole cluster can push only <see cref="PrivateImages"/>.</summary>
+    /// <exception cref="ApiException">the caller must not push the image</exception>
+    public static void RequirePush(ManagerContext manager, ImageName image)
+    {
+        if (manager.Caller.Has(PushAny))
+            return;
+        var (state, space) = (manager.State, manager.Caller.Namespace);
+        if (PrivateImages.OwnerOf(image.Text) != space)
+            manager.Require(PushAny, $"{image.Name} is not an image of namespace {space}");
+        if (state.Access is { AllowedRegistries.IsEmpty: false })
+            manager.Require(PushAny, "this cluster restricts registries, so push the image to an allowed registry");
+        // An older manager would let other namespaces run the image.
+        ClusterLevel.Require(manager, Formats.DataSafety, "private images");
+        // These services may get the image from a deploy webhook, or from another user's update.
+        var repository = PrivateImages.RepositoryOf(image.Text);
+        foreach (var service in state.Services.Values)
+            if (service.Spec.Template.AllImages().Any(used => PrivateImages.RepositoryOf(used) == repository))
+                ServicePrivileges.RequireControl(manager, state, service);
+    }
+
     /// <param name="space">the stored name of the namespace that has built the image</param>
     /// <param name="built">with its digest</param>
     /// <exception cref="ApiException">the push would move a tag that another namespace uses</exception>

@@ -34,7 +34,7 @@ internal sealed class ImageEndpoints(ApiContext context)
         if (!ImageName.TryParse(name[..^Suffix.Length], out var image))
             throw ApiException.Bad(
                 $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
-        ImagePolicy.Require(state, image.Text);
+        ImagePolicy.Require(state, Caller.Of(http).Namespace, image.Text);
         var found = BuiltImages.Find(state, image) ?? await AskAsync(() =>
             context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
         await Respond.JsonAsync(http, new DistributionDto

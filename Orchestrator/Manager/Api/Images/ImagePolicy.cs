@@ -1,9 +1,13 @@
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Restricts images to <see cref="AccessSettings.AllowedRegistries"/>, for every caller. Pure.</summary>
+/// <summary>
+/// Restricts images to <see cref="AccessSettings.AllowedRegistries"/>, and private images to their namespace, for every
+/// caller. Pure.
+/// </summary>
 internal static class ImagePolicy
 {
     /// <summary>Appended to an entry to parse it as an image name.</summary>
@@ -27,16 +31,40 @@ internal static class ImagePolicy
     {
         foreach (var change in changes)
             if (change.Value is Service service)
-                Admit(state, state.Service(service.Id)?.Spec.Template, service.Spec.Template);
+                Admit(state, state.Service(service.Id)?.Spec.Template, service.Spec);
     }
 
-    private static void Admit(StateSnapshot state, TaskTemplate? old, TaskTemplate next)
+    private static void Admit(StateSnapshot state, TaskTemplate? old, ServiceSpec next)
     {
-        if (next.Container.Image != old?.Container.Image)
-            Require(state, next.Container.Image);
-        foreach (var member in next.PodContainers())
+        if (next.Template.Container.Image != old?.Container.Image)
+            Admit(state, next, next.Template.Container.Image);
+        foreach (var member in next.Template.PodContainers())
             if (member.Container.Image != old?.PodContainer(member.Name)?.Container.Image)
-                Require(state, member.Container.Image);
+                Admit(state, next, member.Container.Image);
+    }
+
+    private static void Admit(StateSnapshot state, ServiceSpec spec, string image)
+    {
+        var space = Namespaces.FromStored(spec.Namespace);
+        Require(state, space, image);
+        // An engine finds an image by any prefix of its ID.
+        if (spec.Restrictions.HasFlag(HostRestrictions.NoProcessRuntime) && RepositoryOf(image) is null
+            && ImageCatalog.Copies(state).Any(copy => (PrivateImages.OwnerOf(copy.Image.Reference) ?? space) != space))
+            throw ApiException.Forbidden(
+                $"image {image} may be the ID of another namespace's image: specify it as NAME:TAG");
+    }
+
+    /// <param name="space">the name of the namespace that is to run the image</param>
+    /// <exception cref="ApiException">the image belongs to another namespace, or comes from another registry
+    /// </exception>
+    public static void Require(StateSnapshot state, string space, string image)
+    {
+        var owner = PrivateImages.OwnerOf(image);
+        if (owner is null)
+            Require(state, image);
+        else if (owner != space)
+            throw ApiException.Forbidden($"image {image} is private to namespace {owner}: build it in namespace "
+                + $"{space}, or share it through a registry");
     }
 
     /// <exception cref="ApiException">the image comes from another registry</exception>

@@ -133,7 +133,7 @@ internal static class ServicePrivileges
         });
 
     /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sidecars.</summary>
-    private static void RequireControl(
+    public static void RequireControl(
         ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
         var caller = manager.Caller;

@@ -1,0 +1,69 @@
+using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Images;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Decides which images of a Compose file are private to the namespace.</summary>
+internal static class BuildNames
+{
+    /// <returns>their names in the cluster, by their names in the file</returns>
+    public static async Task<Dictionary<string, string>> ChooseAsync(
+        Invocation run, StackPlan plan, CancellationToken ct)
+    {
+        var names = new Dictionary<string, string>(StringComparer.Ordinal);
+        var built = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
+        var pushed = await PrivateTagsAsync(run, ct);
+        if ((built.Count == 0 && pushed.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
+            return names;
+        // Scripts refer to an administrator's builds in the default namespace by their plain names.
+        var buildsPrivately = caller.Permissions.Contains("create built-image")
+            && (caller.Namespace != TargetNamespaces.Default || !caller.Permissions.Contains("create image"));
+        var stored = await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
+        var running = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
+            .ToHashSet();
+        foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
+        {
+            var own = PrivateImages.NameOf(caller.Namespace, image);
+            var runsOwn = running.Contains(PrivateImages.RepositoryOf(own));
+            // Another stack's build never stands in for an image that this one takes from a registry.
+            var expectsBuild = buildsPrivately && plan.BuildableImages.Contains(image)
+                && !running.Contains(PrivateImages.RepositoryOf(image));
+            if (built.Contains(image) ? buildsPrivately || runsOwn : pushed.Contains(own) && (runsOwn || expectsBuild))
+                names[image] = own;
+        }
+        return names;
+    }
+
+    private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>
+        spec.TaskTemplate.Containers().Select(container => container.Image).OfType<string>();
+
+    private static async Task<HashSet<string>> PrivateTagsAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return (await run.Api.ListPushedImagesAsync(ct)).Where(image => image.TaggedAt is not null)
+                .Select(image => image.Name).Where(name => PrivateImages.OwnerOf(name) is not null).ToHashSet();
+        }
+        catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status is 403 or 404 or 501)
+        {
+            return [];
+        }
+    }
+
+    /// <returns>null if the manager has no namespaces</returns>
+    private static async Task<IdentityDto?> IdentityAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.GetIdentityAsync(null, null, null, ct);
+        }
+        catch (CliException e) when (PathClient.IsUnsupported(e))
+        {
+            return null;
+        }
+    }
+}

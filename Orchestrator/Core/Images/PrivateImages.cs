@@ -1,0 +1,35 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Images;
+
+/// <summary>
+/// The names of images that belong to one namespace: <c>swarmnet-ns_blue_shop__web:2</c>. They have no slash, so they
+/// lie among Docker Hub's official images, where nobody can register them.
+/// </summary>
+public static class PrivateImages
+{
+    /// <param name="space">the name that users see, also for the default namespace</param>
+    /// <param name="image">without a digest</param>
+    /// <returns><c>name:tag</c></returns>
+    public static string NameOf(string space, string image)
+    {
+        var names = ImageName.NamesOf(image);
+        if (OwnerOf(image) == space)
+            return names[^1];
+        var flat = names[0].Replace("/", "__", StringComparison.Ordinal).Replace(':', '-').ToLowerInvariant();
+        return EngineNames.Of(space, flat) + names[^1][names[0].Length..];
+    }
+
+    /// <returns>the name of the namespace as users see it; null if the image belongs to none</returns>
+    public static string? OwnerOf(string image)
+    {
+        if (!image.Contains(EngineNames.Prefix, StringComparison.Ordinal))
+            return null;
+        var repository = RepositoryOf(image);
+        var owner = EngineNames.NamespaceOf(repository);
+        return owner.Length == 0 || repository.Contains('/', StringComparison.Ordinal) ? null : owner;
+    }
+
+    /// <summary>The one spelling of an image's name, without tag and digest.</summary>
+    public static string RepositoryOf(string image) => ImageName.NamesOf(image)[0];
+}
