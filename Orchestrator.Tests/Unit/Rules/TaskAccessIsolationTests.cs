@@ -8,7 +8,8 @@ public sealed class TaskAccessIsolationTests
     [Test]
     public void Only_commands_that_require_their_own_process_use_the_host_directly()
     {
-        var users = SourceTree.Product.Where(file => file.IsIn("Client") && Regex.IsMatch(
+        // CliContext is the adapter, and CommandIsolationTests covers who may enable it.
+        var users = SourceTree.Product.Where(file => file.IsIn("Client") && Path.GetFileName(file.Path) != "CliContext.cs" && Regex.IsMatch(
             file.Text, @"\b(Archive(Packer|Unpacker)|FileCalls|LocalTerminal|PortListener|SignalQueue|new DescriptorStream)\b")).ToList();
         Assert.That(users, Is.Not.Empty);
         Assert.That(

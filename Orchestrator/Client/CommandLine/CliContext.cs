@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Recovery;
 using Orchestrator.Client.Contexts;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.CommandLine;
 
@@ -65,6 +66,11 @@ public sealed record CliContext
         throw new CliException(ExitCode.Failed, $"this command is not allowed to use files: {path}");
 
     internal Func<string, bool> PathExists { get; init; } = _ => false;
+
+    /// <summary>Takes the path, and whether a link is followed. Returns null if the path does not exist.</summary>
+    internal Func<string, bool, FileFacts?> Examine { get; private init; } = (_, _) => null;
+
+    internal Func<string, string?> ReadLink { get; private init; } = _ => null;
 
     internal Func<string, bool> IsOnSharedFileSystem { get; init; } = _ => false;
 
@@ -161,6 +167,8 @@ public sealed record CliContext
         CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
         OpenFolder = path => new PrivateFolder(path),
         PathExists = Path.Exists,
+        Examine = FileCalls.Stat,
+        ReadLink = path => new FileInfo(path).LinkTarget,
         IsOnSharedFileSystem = IsShared,
         ListFolder = path => Directory.Exists(path)
             ? [.. Directory.EnumerateFileSystemEntries(path).Select(entry => Path.GetFileName(entry))]

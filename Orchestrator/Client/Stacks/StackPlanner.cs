@@ -59,7 +59,8 @@ public static class StackPlanner
             ExplicitlyWritable = [.. stack.ExplicitlyWritable],
             Folder = folder,
             ProjectPaths = stack.ProjectPaths.ToImmutableSortedDictionary(
-                path => path.Key, path => path.Value is ['~', ..] ? path.Value : Relative(path.Key, folder),
+                path => path.Key,
+                path => path.Value is ['~', ..] ? path.Value.TrimEnd('/') : Relative(path.Key, folder),
                 StringComparer.Ordinal),
             Warnings = [],
         };

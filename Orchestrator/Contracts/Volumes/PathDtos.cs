@@ -25,6 +25,12 @@ public sealed record BoundPathsDto
     public IReadOnlyList<BoundPathDto> Paths { get; set; } = [];
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
+
+    /// <summary>Only in the list: all managers support secrets that hold uploaded project files.</summary>
+    public bool AcceptsUploads { get; set; }
+
+    /// <summary>Only in the list: removed services that had writable host paths without a binding.</summary>
+    public IReadOnlyList<string> RemovedWriters { get; set; } = [];
 }
 
 public sealed record BoundPathDto

@@ -292,6 +292,7 @@ internal static class NodeFilters
         : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"
         : !Can(AgentAbilities.ServiceNames, group, candidate) ? "service names"
         : !Can(AgentAbilities.SecretDrivers, group, candidate) ? "secrets with a driver"
+        : !Can(Uploads.Ability, group, candidate) && group.Request.Spec.Template.HasUploads() ? Uploads.Feature
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
             group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies,
             group.Request.Spec);

@@ -37,6 +37,7 @@ internal sealed class SchedulingRequest
             | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
             | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
             | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
+            | (spec.Template.HasUploads() ? Uploads.Ability : 0)
             | (DriverSecrets.Of(state, spec.Template).Any() ? AgentAbilities.SecretDrivers : 0)
             | (spec.Template.AnyContainer(static one => one.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
             | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);

@@ -138,6 +138,9 @@ public sealed record RuntimeTask(
     /// <summary>Its secrets and configs; null when it has none.</summary>
     public TaskFolder? Files { get; init; }
 
+    /// <summary>The uploaded files that it mounts read-only; null when it has no uploads.</summary>
+    public TaskFolder? Uploaded { get; init; }
+
     public TaskPrivileges Privileges { get; init; } = new();
 
     /// <summary>Null for a task with one container.</summary>

@@ -15,6 +15,9 @@ public sealed record TaskFolder(
     /// <summary>It holds an executable file, but its file system is mounted <c>noexec</c>.</summary>
     public bool IsNoExec { get; init; }
 
+    /// <summary>Uploaded files and folders.</summary>
+    public ImmutableArray<HostedFile> Unpacked { get; init; } = [];
+
     public string SecretsPath => System.IO.Path.Combine(Path, "secrets");
 
     public string ConfigsPath => System.IO.Path.Combine(Path, "configs");
@@ -24,12 +27,13 @@ public sealed record TaskFolder(
     [
         .. Secrets.Select(one => Hosted(one, SecretsPath, SecretsAt)),
         .. Configs.Select(one => Hosted(one, ConfigsPath, "/")),
+        .. Unpacked,
     ];
 
     /// <summary>Sets <see cref="IsNoExec"/>. The files must exist.</summary>
     public TaskFolder Probed() => this with
     {
-        IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.Path, LibC.X_OK) != 0),
+        IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.Program, LibC.X_OK) != 0),
     };
 
     /// <summary>
@@ -85,4 +89,8 @@ public sealed record TaskFolder(
 
 /// <param name="Path">on this host</param>
 /// <param name="Target">in a container</param>
-public sealed record HostedFile(string Path, string Target, bool IsExecutable);
+public sealed record HostedFile(string Path, string Target, bool IsExecutable)
+{
+    /// <summary>For a folder: one of its executable files.</summary>
+    public string Program { get; init; } = Path;
+}

@@ -99,6 +99,9 @@ internal sealed class VolumeEntry : IDisposable
 
     public void Dispose() => _handle.Dispose();
 
+    /// <inheritdoc cref="Open(byte[])"/>
+    public VolumeEntry? Open(string name) => Open(LibC.CString(name));
+
     /// <returns>null if there is no such entry</returns>
     private VolumeEntry? Open(byte[] name) =>
         LibC.openat(Descriptor, name, LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC) is var descriptor and >= 0

@@ -28,6 +28,7 @@ internal sealed class TaskFileStore(string root)
 
     private const string AccountSuffix = ".account";
     private const string ProvidedSuffix = ".provided";
+    private const string UploadsSuffix = ".uploads";
 
     /// <summary>Between the task's id and the name of an init container or sidecar.</summary>
     private const char MemberSeparator = '+';
@@ -143,6 +144,8 @@ internal sealed class TaskFileStore(string root)
     /// </exception>
     public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string member = "")
     {
+        if (container.HasUploads())
+            container = container with { Secrets = container.Secrets.RemoveAll(Uploads.IsUpload) };
         if (!container.NamesFiles)
             return null;
         if (!IsAvailable)
@@ -155,6 +158,30 @@ internal sealed class TaskFileStore(string root)
         Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Fill(file, context)))]);
         return folder.Probed();
     }
+
+    /// <summary>As <see cref="Prepare"/>, for the secrets that hold uploaded files.</summary>
+    /// <returns>null if the container has none</returns>
+    public TaskFolder? PrepareUploads(ContainerSpec container, TaskId task, string member = "")
+    {
+        if (!container.HasUploads())
+            return null;
+        var folder = UploadsOf(task, container, member);
+        lock (_gate)
+            try
+            {
+                MakeRoot();
+                if (!folder.Exists)
+                    folder.Write(Contents("secret", folder.Secrets).Select(file => file.Content.Data));
+                return folder.Mounts();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+            {
+                throw Refused($"cannot unpack the task's uploaded files: {e.Message}", e);
+            }
+    }
+
+    internal UploadFolder UploadsOf(TaskId task, ContainerSpec container, string member) =>
+        new(FolderOf(task, member) + UploadsSuffix, container);
 
     /// <summary>The configs, then the secrets, that the container takes as variables.</summary>
     /// <exception cref="RuntimeException">NotYet: a manager has to send them first; Rejected: bad template</exception>
@@ -196,8 +223,9 @@ internal sealed class TaskFileStore(string root)
     /// <exception cref="RuntimeException">Rejected: the host has restarted since they were made</exception>
     public void Require(TaskId task, ContainerSpec container, string member = "")
     {
-        var hasFiles = !container.Secrets.Concat(container.Configs).All(PodFeatures.IsVariable);
-        if ((hasFiles && !Directory.Exists(FolderOf(task, member))) || container.Secrets.Any(secret =>
+        var hasFiles = !container.Secrets.Concat(container.Configs).All(file => file.IsVariable() || file.IsUpload());
+        var lacksUploads = container.HasUploads() && !UploadsOf(task, container, member).Exists;
+        if ((hasFiles && !Directory.Exists(FolderOf(task, member))) || lacksUploads || container.Secrets.Any(secret =>
             Volatile.Read(ref _sent).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
             && !ProvidedOf(task).Has(secret.Id)))
             throw Refused("the task's secrets and configs were lost because the host restarted after it was prepared");
@@ -331,7 +359,7 @@ internal sealed class TaskFileStore(string root)
     }
 
     /// <summary>The API has checked it.</summary>
-    private static uint Number(string text) => text.Length == 0 ? 0 : uint.Parse(text);
+    internal static uint Number(string text) => text.Length == 0 ? 0 : uint.Parse(text);
 
     private static string? ValueOf(ImmutableArray<string> env, string name) => env
         .LastOrDefault(entry => entry.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..];

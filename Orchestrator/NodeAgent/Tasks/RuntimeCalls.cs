@@ -29,6 +29,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private readonly SemaphoreSlim _stops = new(agent.Options.Parallelism * StopsForEachCall);
     private readonly PodInspector _pods = new(agent);
     private readonly GracefulStop _graceful = new(agent);
+    private readonly TaskSeeds _seeds = new(agent);
 
     public TaskScratch Scratch { get; } = new(agent);
 
@@ -128,6 +129,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             case Step.Prepare:
                 var notice = "";
                 var id = await PrepareAsync(task, text => notice = text, ct);
+                await _seeds.ReportAsync(task.Assignment, text => notice = text, ct);
                 return new ContainerObservation(id, task.TaskId, ContainerState.Created) { Notice = notice };
             case Step.Start start:
                 await BeforeStartAsync(task.Assignment, member: null, ct);
@@ -208,13 +210,13 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             });
 
     /// <param name="task">the view of the container</param>
-    private Task BeforeStartAsync(Assignment task, PodContainer? member, CancellationToken ct)
+    private async Task BeforeStartAsync(Assignment task, PodContainer? member, CancellationToken ct)
     {
         agent.Files.Require(task.TaskId, task.Template.Container, member?.Name ?? "");
         agent.Files.RequireAccount(task);
-        return task.Template.Container.Mounts.Any(PodFeatures.IsScratch)
-            ? Scratch.CreateAsync(Scratch.Plan(task, member, TemplateContext.Of(task, node())), starts: true, ct)
-            : Task.CompletedTask;
+        await _seeds.ApplyAsync(task, member?.Name ?? "", ct);
+        if (task.Template.Container.Mounts.Any(PodFeatures.IsScratch))
+            await Scratch.CreateAsync(Scratch.Plan(task, member, TemplateContext.Of(task, node())), starts: true, ct);
     }
 
     private async Task StopAsync(TaskRecord task, Step.Stop stop, CancellationToken ct)
@@ -340,6 +342,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 Shared = SourcesOf(task),
                 Privileges = PrivilegeGate.Grant(agent, task),
                 Files = agent.Files.Prepare(container, context, member?.Name ?? ""),
+                Uploaded = agent.Files.PrepareUploads(container, task.TaskId, member?.Name ?? ""),
                 Scratch = Scratch.Plan(task, member, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,

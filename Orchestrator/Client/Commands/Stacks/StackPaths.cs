@@ -1,6 +1,9 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks.Paths;
+using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -9,17 +12,43 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class StackPaths
 {
     /// <summary>
-    /// In another checkout, <c>./data</c> is another absolute path, which does not have the data. Such mounts keep
-    /// their bound source.
+    /// Gives each project path the source that it had before. New paths of a remote client become uploads and volumes.
+    /// The cluster is not changed.
     /// </summary>
     public static async Task<StackPlan> KeepSourcesAsync(Invocation run, StackPlan plan, CancellationToken ct)
     {
         if (plan.ProjectPaths.IsEmpty)
             return plan;
+        var deployed = await DeployedPaths.ReadAsync(run, plan.Name, ct);
+        var names = plan.Services.Select(service => service.Spec.Name).ToHashSet();
+        var onNodes = deployed.Bindings.Paths.Where(path => path.Confirmed && names.Contains(path.Service))
+            .Concat(deployed.BindMounts(plan)).ToList();
+        if (deployed.Bindings.AcceptsUploads)
+        {
+            var uses = await PathChoice.ChooseAsync(run, plan, deployed, onNodes, ct);
+            plan = new PathUploads(run, plan, deployed, uses).Apply();
+        }
+        return KeepBindSources(run, plan, onNodes);
+    }
+
+    /// <summary>After the deployment has converged: only a volume's node knows whether it has data.</summary>
+    public static async Task WarnOfUnappliedFilesAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    {
+        foreach (var step in steps.Services.Where(step => step.Wanted.TaskTemplate.Containers().Any(
+            container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload))))
+        {
+            var tasks = await run.Api.ListTasksAsync([new("service", step.Name), new("desired-state", "running")], ct);
+            foreach (var notice in tasks.Select(task => task.Status.Notice ?? "").Distinct())
+                if (notice.StartsWith(UploadNames.NotApplied, StringComparison.Ordinal))
+                    run.Error.WriteLine($"Warning: {step.Name}: {notice}. To change these files, use swarmnet cp.");
+        }
+    }
+
+    /// <summary>In another checkout, <c>./data</c> is another absolute path, which does not have the data.</summary>
+    private static StackPlan KeepBindSources(Invocation run, StackPlan plan, List<BoundPathDto> bound)
+    {
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
-        var bound = (await run.Api.ListPathsAsync(ct))
-            .Where(path => path.Confirmed && specs.Exists(spec => spec.Name == path.Service)).ToList();
         foreach (var (source, name) in plan.ProjectPaths)
         {
             var users = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
@@ -29,14 +58,17 @@ internal static class StackPaths
             if (kept == Normalize(source))
                 continue;
             // On the node itself, the user can see both folders, and may have moved the project.
-            if (old.Local && IsLocal(run, plan.Folder) && (!run.Context.PathExists(old.Source)
-                || HasData(run, source) || HasData(run, Resolve(old.Name, name, source))))
+            var isUnbound = old.Node.Length == 0;
+            var isGone = old.Local && !run.Context.PathExists(old.Source);
+            if ((old.Local || isUnbound) && IsLocal(run, plan.Folder)
+                && (isGone || HasData(run, source) || HasData(run, Resolve(old.Name, name, source))))
             {
                 if (old.Writable && old.Name == name)
                     run.Error.WriteLine($"Warning: {name} is now {source}. The data in {kept} is not copied.");
                 continue;
             }
-            run.Error.WriteLine($"Warning: {name} stays at {kept} on node {old.Node}. To use {source} instead, "
+            var node = isUnbound ? "its node" : $"node {old.Node}";
+            run.Error.WriteLine($"Warning: {name} stays at {kept} on {node}. To use {source} instead, "
                 + "copy the data there and deploy on that node.");
             foreach (var mount in users.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
                 mount.Source = kept;
@@ -53,7 +85,7 @@ internal static class StackPaths
     public static PathBindRequestDto? BindRequest(Invocation run, StackSteps steps)
     {
         var paths = steps.ProjectPaths.RemoveRange(steps.ProjectPaths.Keys.Where(run.Context.IsOnSharedFileSystem));
-        if (paths.IsEmpty || !steps.Services.Any(step => step.IsChange))
+        if (paths.IsEmpty)
             return null;
         return new PathBindRequestDto
         {
@@ -67,7 +99,7 @@ internal static class StackPaths
     /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
     public static async Task<ImmutableArray<string>> BindAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
-        if (BindRequest(run, steps) is not { Paths: { } paths } request)
+        if (!steps.Services.Any(step => step.IsChange) || BindRequest(run, steps) is not { Paths: { } paths } request)
             return steps.NewFolders;
         BoundPathsDto bound;
         try
@@ -97,12 +129,10 @@ internal static class StackPaths
     {
         var inFolder = bound.FindAll(path => IsInFolder(path.Name) && IsInFolder(name));
         return bound.Find(path => path.Name == name)
-            ?? inFolder.Find(path => Contains(path.Name, name) || Contains(name, path.Name))
+            ?? inFolder.Find(path => PathNames.Overlap(path.Name, name))
             ?? inFolder.Find(path => users.Exists(user => user.Name == path.Service));
 
         static bool IsInFolder(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
-
-        static bool Contains(string outer, string inner) => inner.StartsWith(outer + "/", StringComparison.Ordinal);
     }
 
     /// <summary>The absolute form of a name, in the checkout where another name has this source.</summary>
@@ -115,7 +145,7 @@ internal static class StackPaths
         try
         {
             return run.Context.ListFolder(path) is { } names
-                ? names.Any(name => name is not (".gitkeep" or ".gitignore" or ".keep"))
+                ? !names.All(LocalTree.IsPlaceholder)
                 : run.Context.PathExists(path);
         }
         catch (Exception e) when (e is UnauthorizedAccessException or IOException)

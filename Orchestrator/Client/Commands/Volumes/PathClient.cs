@@ -12,15 +12,15 @@ internal static class PathClient
         || error is { Code: ErrorCodes.UpgradeRequired } or { Status: null, ExitCode: ExitCode.Failed };
 
     /// <returns>none if the manager is too old</returns>
-    public static async Task<IReadOnlyList<BoundPathDto>> ListPathsAsync(this ApiClient api, CancellationToken ct)
+    public static async Task<BoundPathsDto> ListPathsAsync(this ApiClient api, CancellationToken ct)
     {
         try
         {
-            return (await api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct)).Paths;
+            return await api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct);
         }
         catch (CliException e) when (IsUnsupported(e))
         {
-            return [];
+            return new BoundPathsDto();
         }
     }
 

@@ -132,7 +132,7 @@ internal static class ContainerMapper
             NetworkMode = task.NodeNetwork,
             Binds = OrNull(
             [
-                .. Resolver(task), .. TaskFileMounts.Binds(task.Files),
+                .. Resolver(task), .. TaskFileMounts.Binds(task.Files), .. TaskFileMounts.Binds(task.Uploaded),
                 .. spec.Mounts.Select(mount => EngineMountMapper.AsBind(mount, api)).OfType<string>(),
             ]),
             DNS = OrNull(dns?.Nameservers ?? []),
@@ -145,7 +145,7 @@ internal static class ContainerMapper
             [
                 .. spec.Mounts.Where(mount => EngineMountMapper.AsBind(mount, api) is null)
                     .Select(mount => EngineMountMapper.Map(mount, api)),
-                .. TaskFileMounts.Mounts(task.Files),
+                .. TaskFileMounts.Mounts(task.Files), .. TaskFileMounts.Mounts(task.Uploaded),
             ],
             Devices = [.. task.Devices.Select(Map)],
             PortBindings = PortBindings(task.HostPorts),

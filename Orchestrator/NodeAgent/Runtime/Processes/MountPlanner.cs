@@ -19,7 +19,8 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
     /// <exception cref="RuntimeException">Rejected: unsupported; NotYet: a volume or its owner is missing</exception>
     internal ImmutableArray<MountPlan> Plan(RuntimeTask task)
     {
-        ImmutableArray<MountPlan> own = [.. task.Container.Mounts.Select((mount, i) => Plan(task, mount, i))];
+        var mounts = task.Container.Mounts.Concat((task.Uploaded?.Files ?? []).Select(AsMount));
+        ImmutableArray<MountPlan> own = [.. mounts.Select((mount, i) => Plan(task, mount, i))];
         if (!own.IsEmpty && LibC.geteuid() != 0)
             Unsupported.Reject("cannot give a task mounts: swarmnet does not run as root on this node");
         volumes.Require(task);
@@ -95,6 +96,13 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
                 ?? mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId) ?? "",
         };
     }
+
+    /// <summary>A subpath may also be a single file.</summary>
+    private static Mount AsMount(HostedFile upload) => new()
+    {
+        Type = MountType.Bind, Source = Path.GetDirectoryName(upload.Path)!, Target = upload.Target, ReadOnly = true,
+        Volume = new VolumeOptions { Subpath = Path.GetFileName(upload.Path) },
+    };
 
     private static string? ProblemOf(Mount mount) => mount switch
     {

@@ -69,6 +69,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             var account = planner.Account(task.Container);
             task.Files?.GiveTo(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
             task.Files?.AllowExecution();
+            task.Uploaded?.AllowExecution();
             task.Privileges.ServiceAccount?.GiveTo(account?.User ?? LibC.geteuid());
             var directory = _states.At(id);
             Directory.CreateDirectory(

@@ -53,6 +53,13 @@ internal static class FileReferenceValidator
             if (!targets.TryAdd(one.Target, one.Name))
                 throw ApiException.Bad($"{kind} references '{targets[one.Target]}' and '{one.Name}' have a conflicting "
                     + $"target: '{one.Target}'");
+            if (one.IsUpload())
+            {
+                if (kind != "secret" || one.UploadTarget() is not ['/', _, ..])
+                    throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is not valid: uploaded files "
+                        + "need a secret, and an absolute path other than /");
+                continue;
+            }
             // Nodes make all of them below one folder.
             var path = Path.GetFullPath(one.Target, "/");
             if (path[^1] == '/')

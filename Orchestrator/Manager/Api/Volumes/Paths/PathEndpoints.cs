@@ -31,7 +31,20 @@ internal sealed class PathEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        return RespondAsync(http, PathHomes.RecordsIn(manager.State, manager.Namespace), []);
+        var state = manager.State;
+        var list = new BoundPathsDto
+        {
+            Paths = PathsOf(PathHomes.RecordsIn(state, manager.Namespace)),
+            AcceptsUploads = state.Level >= Formats.DataSafety,
+            RemovedWriters =
+            [
+                .. from row in state.Placements.Values
+                   where row.Namespace == manager.Namespace
+                   where row is { Home: null, Nodes.IsEmpty: false } && state.ServiceNamed(row.PlainName) is null
+                   select row.PlainName,
+            ],
+        };
+        return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
     }
 
     /// <summary>Only a cluster-wide role may drain a node, so the state has all namespaces.</summary>
@@ -110,7 +123,11 @@ internal sealed class PathEndpoints(ApiContext context)
         return manager;
     }
 
-    private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> rows, IReadOnlyList<string> warnings)
+    private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> rows, IReadOnlyList<string> warnings) =>
+        Respond.JsonAsync(
+            http, new BoundPathsDto { Paths = PathsOf(rows), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
+
+    private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> rows)
     {
         var paths =
             from row in rows
@@ -125,7 +142,6 @@ internal sealed class PathEndpoints(ApiContext context)
                 Writable = path.IsWritable,
                 Confirmed = row.Home.IsConfirmed,
             };
-        return Respond.JsonAsync(
-            http, new BoundPathsDto { Paths = [.. paths], Warnings = warnings }, PathJson.Wire.BoundPathsDto);
+        return [.. paths];
     }
 }

@@ -1,0 +1,105 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>What earlier deployments have made of a stack's project paths.</summary>
+internal sealed class DeployedPaths(
+    string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
+{
+    private readonly HashSet<string> _mounted =
+        [.. services.SelectMany(spec => spec.Mounts()).Select(mount => mount.Source ?? "")];
+
+    private readonly HashSet<string> _volumes = [.. volumes];
+
+    private readonly ILookup<string?, (string? Service, FileTargetDto Target)> _uploads = (
+        from spec in services
+        from container in spec.TaskTemplate.Containers()
+        from secret in container.Secrets ?? []
+        where IsUpload(secret)
+        select (spec, secret)).ToLookup(use => use.secret.SecretName, use => (use.spec.Name, use.secret.File!));
+
+    public BoundPathsDto Bindings => bindings;
+
+    public bool HasUploadsOrVolumes => _uploads.Count > 0 || MountedVolumePaths.Any();
+
+    private IEnumerable<string> MountedVolumePaths => services.SelectMany(spec => spec.Mounts())
+        .Select(mount => mount.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel)).OfType<string>();
+
+    public static async Task<DeployedPaths> ReadAsync(Invocation run, string stack, CancellationToken ct)
+    {
+        var bindings = await run.Api.ListPathsAsync(ct);
+        var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+        IReadOnlyList<ClusterVolumeDto> volumes = [];
+        try
+        {
+            if (bindings.AcceptsUploads)
+                volumes = await run.Api.ListVolumesAsync(null, ct);
+        }
+        catch (CliException e) when (e.Status == 403)
+        {
+            // A custom role sees only the volumes that its services mount.
+        }
+        return new(stack, bindings, [.. services.Select(one => one.Spec)], volumes.Select(volume => volume.Name));
+    }
+
+    public static bool IsUpload(SecretReferenceDto secret) =>
+        secret.File?.Name?.StartsWith(UploadNames.Target, StringComparison.Ordinal) == true;
+
+    public bool HasService(string name) => services.Exists(spec => spec.Name == name);
+
+    public bool HasVolume(string volume) => _volumes.Contains(volume) || _mounted.Contains(volume);
+
+    /// <summary>Where services have the uploaded files of a path.</summary>
+    /// <param name="service">null for all</param>
+    public IEnumerable<FileTargetDto> UploadsOf(string name, string? service = null) =>
+        _uploads[PathNames.ObjectOf(stack, name)].Where(use => service is null || use.Service == service)
+            .Select(use => use.Target);
+
+    /// <summary>A service has the path as an upload or as a volume.</summary>
+    public bool IsInUse(string name) => UploadsOf(name).Any() || _mounted.Contains(PathNames.ObjectOf(stack, name))
+        || _mounted.Contains(PathNames.FileVolumeOf(stack, name))
+        || _uploads.Contains(PathNames.EmptyFolderOf(stack, name));
+
+    /// <summary>The paths that have volumes and overlap one of these.</summary>
+    public List<string> VolumePaths(IReadOnlyCollection<string> names) =>
+    [
+        .. names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths)
+            .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>())
+            .Where(path => HasVolume(PathNames.ObjectOf(stack, path)) || HasVolume(PathNames.FileVolumeOf(stack, path)))
+            .Where(path => names.Any(name => PathNames.Overlap(name, path))),
+    ];
+
+    /// <summary>
+    /// The bind mounts that stand for the plan's project paths. Releases before 0.4 and Docker's client store only the
+    /// absolute path, so it is recognized by its end.
+    /// </summary>
+    public IEnumerable<BoundPathDto> BindMounts(StackPlan plan)
+    {
+        var wanted = plan.Services.SelectMany(service => service.Spec.Mounts(), (service, mount) => (service, mount))
+            .ToLookup(pair => pair.mount.Source, pair => (pair.service.Spec.Name, pair.mount.Target));
+        return
+            from spec in services
+            from mount in spec.Mounts()
+            where mount is { Type: "bind", Source: not null }
+            let name = wanted.Contains(mount.Source)
+                ? plan.ProjectPaths.GetValueOrDefault(mount.Source!)
+                : Guess(spec, mount)
+            where name is not null
+            select new BoundPathDto
+            {
+                Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = name, Writable = !mount.ReadOnly,
+            };
+
+        string? Guess(ServiceSpecDto spec, MountDto mount) => (
+            from path in plan.ProjectPaths
+            let end = string.Concat(
+                path.Value.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part))
+            let isSameMount = wanted[path.Key].Contains((spec.Name, mount.Target))
+            where mount.Source!.TrimEnd('/').EndsWith(end, StringComparison.Ordinal) && (isSameMount || end.Length > 0)
+            orderby isSameMount descending, end.Length descending
+            select path.Value).FirstOrDefault();
+    }
+}

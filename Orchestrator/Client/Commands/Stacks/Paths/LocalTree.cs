@@ -1,0 +1,113 @@
+using System.Text;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Archives;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>The content of a project path on the client's host, as far as it fits into a bundle.</summary>
+internal sealed class LocalTree
+{
+    private const UnixFileMode FolderMode = (UnixFileMode)0b111_101_101;
+
+    private readonly Dictionary<string, BundleEntry> _entries = new(StringComparer.Ordinal);
+    private long _bytes;
+
+    /// <summary>Null if the path does not exist.</summary>
+    public FileFacts? Root { get; private set; }
+
+    /// <summary>Why the content cannot be uploaded; null if it can.</summary>
+    public string? Problem { get; private set; }
+
+    public bool IsFile => Root?.Kind == PathKind.File;
+
+    public bool HasFiles { get; private set; }
+
+    public bool IsEmpty => !HasFiles && _entries.Count <= 1;
+
+    public bool HasOnlyText => Problem is null && _bytes > 0
+        && _entries.Values.All(entry => entry.Kind != BundleKind.Link && !entry.Content.Contains((byte)0));
+
+    private static string TooLarge => $"it exceeds the limit of {TaskFileSpecDto.SecretBytes / 1024} KiB compressed, "
+        + $"{FileBundle.MaxBytes >> 20} MiB uncompressed or {FileBundle.MaxEntries} entries";
+
+    /// <summary>Such a file only keeps its folder in version control.</summary>
+    public static bool IsPlaceholder(string name) => name is ".gitkeep" or ".gitignore" or ".keep";
+
+    /// <param name="excluded">relative to the path</param>
+    public static LocalTree Read(CliContext host, string path, IReadOnlyCollection<string> excluded)
+    {
+        var tree = new LocalTree();
+        try
+        {
+            tree.Root = host.Examine(path, true);
+            tree.Add(host, path, "", tree.Root, excluded);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            tree.Problem = e.Message.TrimEnd('.');
+        }
+        tree.HasFiles = tree.Problem is not null || tree._entries.Values.Any(entry => entry.Kind != BundleKind.Folder);
+        tree._entries.TryAdd("", new BundleEntry("", BundleKind.Folder, FolderMode, []));
+        return tree;
+    }
+
+    public bool HasFile(string name) => _entries.GetValueOrDefault(name)?.Kind == BundleKind.Regular;
+
+    /// <summary>An engine cannot create one in a read-only folder, and in a volume it would count as data.</summary>
+    public void AddMountPoint(string name, bool isFile)
+    {
+        var entry = new BundleEntry(name, isFile ? BundleKind.Regular : BundleKind.Folder, FolderMode, []);
+        if (!FileBundle.IsRelative(name) || _entries.ContainsKey(name))
+            return;
+        AddMountPoint(entry.Parent, isFile: false);
+        if (_entries.GetValueOrDefault(entry.Parent)?.Kind == BundleKind.Folder)
+            _entries[name] = isFile ? entry with { Mode = (UnixFileMode)0b110_100_100 } : entry;
+    }
+
+    /// <returns>null if there is a <see cref="Problem"/></returns>
+    public byte[]? Pack()
+    {
+        if (Problem is not null)
+            return null;
+        var bundle = FileBundle.Pack(_entries.Values);
+        if (bundle.Length < TaskFileSpecDto.SecretBytes && _entries.Count <= FileBundle.MaxEntries)
+            return bundle;
+        Problem = TooLarge;
+        return null;
+    }
+
+    private void Add(CliContext host, string path, string name, FileFacts? facts, IReadOnlyCollection<string> excluded)
+    {
+        if (facts is null || facts.Kind == PathKind.Special || excluded.Contains(name))
+            return;
+        if (_entries.Count == FileBundle.MaxEntries)
+            throw new IOException(TooLarge);
+        var mode = facts.Mode & FileBundle.Permissions;
+        _entries[name] = facts.Kind switch
+        {
+            PathKind.Link => new(name, BundleKind.Link, mode, Encoding.UTF8.GetBytes(host.ReadLink(path) ?? "")),
+            PathKind.File => new(name, BundleKind.Regular, mode, ReadContent(host, path)),
+            _ => new(name, BundleKind.Folder, mode, []),
+        };
+        _bytes += _entries[name].Content.Length;
+        if (facts.Kind != PathKind.Directory)
+            return;
+        foreach (var child in host.ListFolder(path) ?? [])
+        {
+            if (IsPlaceholder(child) || child is ".git" or UploadNames.Record)
+                continue;
+            var below = Path.Join(path, child);
+            Add(host, below, Path.Join(name, child), host.Examine(below, false), excluded);
+        }
+    }
+
+    private byte[] ReadContent(CliContext host, string path)
+    {
+        using var file = host.OpenFile(path);
+        if (_bytes + file.Length > FileBundle.MaxBytes)
+            throw new IOException(TooLarge);
+        var content = new byte[file.Length];
+        file.ReadExactly(content);
+        return content;
+    }
+}

@@ -1,0 +1,70 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>A project path that is one volume, or one read-only upload.</summary>
+/// <param name="Volume">null for a read-only upload</param>
+internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, string? Volume)
+{
+    public bool IsFile => Volume is null ? Tree.IsFile : Volume == PathNames.FileVolumeOf(Stack, Name);
+
+    public ImmutableSortedDictionary<string, string> Labels => ImmutableSortedDictionary
+        .Create<string, string>(StringComparer.Ordinal).Add(StackLabels.Namespace, Stack)
+        .Add(UploadNames.PathLabel, Name);
+}
+
+/// <summary>Where a container sees a <see cref="PathRoot"/>, or a part of it.</summary>
+internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, string Subpath)
+{
+    /// <summary>Adds the mount points of everything that the container mounts below this one.</summary>
+    public void AddMountPoints(List<PathMount> all)
+    {
+        var container = Use.Container;
+        foreach (var other in all.Where(other => ReferenceEquals(other.Use.Container, container)))
+            Add(other.Target, other.Root.IsFile || other.Root.Tree.HasFile(other.Subpath));
+        foreach (var mount in container.Mounts!)
+            Add(mount.Target!, isFile: false);
+        foreach (var config in container.Configs ?? [])
+            Add(Path.GetFullPath(config.File!.Name!, "/"), isFile: true);
+        foreach (var secret in container.Secrets ?? [])
+            Add(Path.GetFullPath(secret.File!.Name!, "/run/secrets"), isFile: true);
+
+        void Add(string target, bool isFile)
+        {
+            if (PathNames.Within(Target, target.TrimEnd('/')) is { Length: > 0 } relative)
+                Root.Tree.AddMountPoint(Path.Join(Subpath, relative), isFile);
+        }
+    }
+
+    /// <param name="secret">null if nothing is uploaded</param>
+    public void AddToContainer(string? secret, FileTargetDto owner)
+    {
+        var container = Use.Container;
+        if (secret is not null)
+        {
+            var file = owner with { Name = UploadNames.Target + Target };
+            container.Secrets = [.. container.Secrets ?? [], new() { SecretName = secret, File = file }];
+        }
+        if (Root.Volume is null)
+            return;
+        var subpath = Root.IsFile ? Path.GetFileName(Root.Name) : Subpath;
+        var options = new VolumeOptionsDto
+        {
+            // The owner of an empty folder is not known. An upload brings its own mode.
+            Labels = Root.Labels.Add(ContainerOptions.WorldWritableLabel, "true"),
+            // Files from the image would count as data.
+            NoCopy = secret is not null || subpath.Length > 0 || Use.Mount.ReadOnly,
+            Subpath = subpath.Length > 0 ? subpath : null,
+        };
+        container.Mounts =
+        [
+            .. container.Mounts!,
+            new MountDto
+            {
+                Type = "volume", Source = Root.Volume, Target = Target, ReadOnly = Use.Mount.ReadOnly,
+                VolumeOptions = options,
+            },
+        ];
+    }
+}

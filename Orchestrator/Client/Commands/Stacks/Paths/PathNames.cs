@@ -1,0 +1,68 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>
+/// The names of project paths (<c>./data</c>, <c>./../data</c>, <c>~/data</c>), which are the same in every checkout,
+/// and of the volumes and secrets that stand for them. Changing the latter would hide data. Pure.
+/// </summary>
+internal static class PathNames
+{
+    private const string Project = "./.";
+
+    /// <summary>Of a secret.</summary>
+    private const int MaxLength = 64;
+
+    private const int HashDigits = 10;
+
+    /// <summary>The volume of a folder, and the secret of any upload: <c>shop_path.data.db</c>.</summary>
+    public static string ObjectOf(string stack, string name) => Encode($"{stack}_path.", name);
+
+    public static string FileVolumeOf(string stack, string name) => Encode($"{stack}_file.", name);
+
+    /// <summary>The secret of a read-only folder that has never had files.</summary>
+    public static string EmptyFolderOf(string stack, string name) => Encode($"{stack}_empty.", name);
+
+    /// <returns>the path of <see cref="ObjectOf"/>; null for other objects, and for names with a hash</returns>
+    public static string? Decode(string stack, string volume)
+    {
+        var name = "./" + volume[(volume.IndexOf('.', StringComparison.Ordinal) + 1)..].Replace('.', '/');
+        return ObjectOf(stack, name) == volume ? name : null;
+    }
+
+    /// <returns>empty for the same path; null if the inner path is not inside the outer one</returns>
+    public static string? Within(string outer, string inner)
+    {
+        if (outer == inner)
+            return "";
+        var prefix = outer == Project ? "./" : outer.TrimEnd('/') + "/";
+        if (!inner.StartsWith(prefix, StringComparison.Ordinal))
+            return null;
+        return inner[prefix.Length..].Split('/')[0] == ".." ? null : inner[prefix.Length..];
+    }
+
+    public static bool Overlap(string one, string other) => (Within(one, other) ?? Within(other, one)) is not null;
+
+    public static int DepthOf(string name) => name == Project ? 0 : name.Count('/');
+
+    /// <summary>The path and the folders above it.</summary>
+    public static IEnumerable<string> WithParents(string name)
+    {
+        for (var end = name.Length; end > 0; end = name.LastIndexOf('/', end - 1))
+            yield return name[..end] == "." ? Project : name[..end];
+    }
+
+    private static string Encode(string prefix, string name)
+    {
+        var path = name.StartsWith("./", StringComparison.Ordinal) ? name[2..] : name;
+        if (prefix.Length + path.Length <= MaxLength && path.Length > 0 && char.IsAsciiLetterOrDigit(path[^1])
+            && !path.Contains("--", StringComparison.Ordinal)
+            && path.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '/' or '-' or '_'))
+            return prefix + path.Replace('/', '.');
+        var readable = prefix + string.Concat(path.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')).Trim('-');
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(prefix + name));
+        var suffix = "--" + Convert.ToHexStringLower(hash)[..HashDigits];
+        return readable[..Math.Min(readable.Length, MaxLength - suffix.Length)] + suffix;
+    }
+}

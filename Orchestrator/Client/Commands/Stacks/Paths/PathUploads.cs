@@ -1,0 +1,175 @@
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>Replaces bind mounts of project paths with volumes, and with secrets that hold the local files.</summary>
+/// <param name="uses">the result of <see cref="PathChoice"/></param>
+internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
+{
+    private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
+
+    private readonly List<PathRoot> _roots = [];
+    private readonly List<ComposeProblem> _errors = [];
+
+    /// <summary>People rarely add <c>ro</c> to configuration, which as a volume would tie tasks to a node.</summary>
+    public static bool IsConfiguration(StackPlan plan, IEnumerable<PathUse> writers, LocalTree tree) =>
+        tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source) && (tree.IsFile
+            || ConfigurationTargets.Any(start => use.Target.StartsWith(start, StringComparison.Ordinal))));
+
+    /// <exception cref="CliException">a path cannot be uploaded</exception>
+    public StackPlan Apply()
+    {
+        FindVolumes();
+        foreach (var name in uses.Select(use => use.Name).Distinct().Where(name => VolumeAround(name) is null))
+            _roots.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
+        var mounts = uses.SelectMany(MountsFor).ToList();
+        var secrets = new List<PlannedFile>();
+        var uploaded = new Dictionary<PathRoot, string>();
+        foreach (var group in mounts.GroupBy(mount => mount.Root))
+            if (SecretFor(group.Key, [.. group], mounts) is { } secret)
+            {
+                secrets.Add(secret);
+                uploaded[group.Key] = secret.Name;
+            }
+        if (_errors.Count > 0)
+            throw ComposeFiles.Refusal(ExitCode.Usage, _errors, areManifests: false);
+        foreach (var use in uses)
+            use.Container.Mounts = [.. use.Container.Mounts!.Where(mount => !ReferenceEquals(mount, use.Mount))];
+        foreach (var mount in mounts)
+            mount.AddToContainer(uploaded.GetValueOrDefault(mount.Root), OwnerOf(mount, mounts));
+        var sources = uses.Select(use => use.Source).ToHashSet();
+        return plan with
+        {
+            Secrets = plan.Secrets.AddRange(secrets),
+            ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
+            LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
+        };
+    }
+
+    /// <summary>Existing volumes, and a new one for each outermost path to which a task may write.</summary>
+    private void FindVolumes()
+    {
+        foreach (var name in deployed.VolumePaths([.. uses.Select(use => use.Name)])
+            .OrderByDescending(PathNames.DepthOf))
+        {
+            var tree = Read(name);
+            if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, name)))
+                AddVolume(name, tree, isFile: true);
+            else if (!tree.IsFile) // a file that was missing at first was taken for a folder
+                AddVolume(name, tree, isFile: false);
+        }
+        foreach (var writers in uses.Where(use => !use.Mount.ReadOnly).GroupBy(use => use.Name)
+            .OrderBy(group => PathNames.DepthOf(group.Key)))
+        {
+            if (VolumeAround(writers.Key) is not null)
+                continue;
+            var tree = Read(writers.Key);
+            if (!IsConfiguration(plan, writers, tree) && !writers.All(use => StaysReadOnly(use, tree)))
+                AddVolume(writers.Key, tree, tree.IsFile);
+        }
+    }
+
+    private bool StaysReadOnly(PathUse use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
+        && (!tree.HasFiles || tree.IsFile)
+        && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
+
+    private void AddVolume(string name, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(
+        plan.Name, name, tree, isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.ObjectOf(plan.Name, name)));
+
+    private PathRoot? VolumeAround(string name) => _roots
+        .Where(root => root.Volume is not null && PathNames.Within(root.Name, name) is not null)
+        .MaxBy(root => PathNames.DepthOf(root.Name));
+
+    private IEnumerable<(PathRoot Root, string Relative)> VolumesInside(string name) =>
+        from root in _roots.OrderBy(root => root.Name, StringComparer.Ordinal)
+        let relative = PathNames.Within(name, root.Name)
+        where root.Volume is not null && relative is { Length: > 0 }
+        select (root, relative);
+
+    private LocalTree Read(string name)
+    {
+        var path = name[0] == '~' ? Path.Join(run.Context.Variable("HOME") ?? "/", name[1..]) : name;
+        return LocalTree.Read(
+            run.Context, Path.GetFullPath(path, plan.Folder), [.. VolumesInside(name).Select(one => one.Relative)]);
+    }
+
+    /// <summary>A folder also shows the volumes of the paths inside it.</summary>
+    private IEnumerable<PathMount> MountsFor(PathUse use)
+    {
+        var own = VolumeAround(use.Name) ?? _roots.First(root => root.Name == use.Name);
+        yield return new PathMount(use, own, use.Target, PathNames.Within(own.Name, use.Name)!);
+        var covered = use.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
+            .Where(target => PathNames.Within(use.Target, target) is { Length: > 0 }).ToList();
+        foreach (var (root, relative) in VolumesInside(use.Name))
+        {
+            var target = Path.Join(use.Target, relative);
+            if (!covered.Exists(other => PathNames.Within(other, target) is not null))
+                yield return new PathMount(use, root, target, Subpath: "");
+        }
+    }
+
+    /// <returns>null if the path has no upload</returns>
+    private PlannedFile? SecretFor(PathRoot root, List<PathMount> own, List<PathMount> all)
+    {
+        var (name, tree, place) = (root.Name, root.Tree, own[0].Use.Service.Place);
+        var secret = PathNames.ObjectOf(plan.Name, name);
+        var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, place) : null;
+        var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
+        if (!mayHaveData)
+            Describe(root, own, isUploaded: earlier is not null);
+        if ((earlier is not null && !tree.HasFiles) || (root.Volume is not null && tree.IsEmpty))
+            return earlier;
+        if (mayHaveData && earlier is null && deployed.IsInUse(name))
+        {
+            if (tree.HasFiles)
+                run.Error.WriteLine($"Warning: the local files in {name} are not uploaded: volume {root.Volume} "
+                    + "started without files, and keeps its data. To add files, use swarmnet cp.");
+            return null;
+        }
+        own.ForEach(mount => mount.AddMountPoints(all));
+        if (tree.Pack() is { } bundle)
+        {
+            if (root.Volume is null && !tree.HasFiles)
+                secret = PathNames.EmptyFolderOf(plan.Name, name);
+            return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, place);
+        }
+        if (mayHaveData)
+            run.Error.WriteLine(
+                $"Warning: volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
+        else
+            _errors.Add(new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. Put the files into "
+                + "the image, or mount a named volume and fill it with swarmnet cp", IsError: true));
+        return earlier;
+    }
+
+    private void Describe(PathRoot root, List<PathMount> own, bool isUploaded)
+    {
+        if (root.Volume is not null)
+            run.Error.WriteLine($"{root.Name} becomes the volume {root.Volume}" + (root.Tree.HasFiles
+                ? ". It gets the local files until a task writes to it. If tasks only read them, add :ro."
+                : ""));
+        else if (!root.Tree.HasFiles && (isUploaded || !VolumesInside(root.Name).Any()))
+            run.Error.WriteLine($"Warning: {root.Name} is missing or empty here, so tasks "
+                + (isUploaded ? "keep the files that were uploaded before" : "get an empty folder"));
+        else if (!isUploaded && own.Exists(mount => !mount.Use.Mount.ReadOnly))
+            run.Error.WriteLine($"{root.Name} is uploaded and mounted read-only. If tasks write to it, add :rw.");
+    }
+
+    /// <summary>The first uploader's ids are kept, so that another user's checkout replaces no task.</summary>
+    private FileTargetDto OwnerOf(PathMount mount, List<PathMount> all)
+    {
+        var users = mount.Root.Volume is null
+            ? [mount]
+            : all.FindAll(other => other.Root == mount.Root && !other.Use.Mount.ReadOnly);
+        var stated = users.Select(one => (one.Use.Container.User ?? "").Split(':'))
+            .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
+        var earlier = deployed.UploadsOf(mount.Root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
+        var local = mount.Root.Tree.IsEmpty ? null : mount.Root.Tree.Root;
+        return new FileTargetDto
+        {
+            Uid = stated?[0] ?? earlier?.Uid ?? $"{(uint)(local?.User ?? 0)}",
+            Gid = stated?[^1] ?? earlier?.Gid ?? $"{(uint)(local?.Group ?? 0)}",
+        };
+    }
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>Recognizes the secrets that <see cref="UploadNames.Target"/> marks as uploaded files.</summary>
+public static class Uploads
+{
+    public const string Feature = "uploaded project files";
+
+    /// <summary>Both were released together.</summary>
+    public const AgentAbilities Ability = AgentAbilities.DataSafety;
+
+    public static bool IsUpload(this FileReference secret) =>
+        secret.Target.StartsWith(UploadNames.Target, StringComparison.Ordinal);
+
+    /// <summary>The path in the container.</summary>
+    public static string UploadTarget(this FileReference secret) => secret.Target[UploadNames.Target.Length..];
+
+    public static bool HasUploads(this ContainerSpec container) => container.Secrets.Any(IsUpload);
+
+    public static bool HasUploads(this TaskTemplate template) => template.AnyContainer(HasUploads);
+
+    /// <returns>null if the files are mounted read-only</returns>
+    public static Mount? VolumeFor(this ContainerSpec container, FileReference upload) =>
+        container.Mounts.FirstOrDefault(mount =>
+            mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()
+            && mount.Target == upload.UploadTarget());
+}

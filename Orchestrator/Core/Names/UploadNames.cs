@@ -1,0 +1,20 @@
+namespace Orchestrator.Core.Names;
+
+/// <summary>How a spec refers to the project files that a client has uploaded.</summary>
+public static class UploadNames
+{
+    /// <summary>
+    /// Starts the target of a secret that holds a file bundle; a path in the container follows. The files fill the
+    /// volume that is mounted there. Without such a volume, they are mounted read-only.
+    /// </summary>
+    public const string Target = "swarmnet.files:";
+
+    /// <summary>On a volume or secret: the project path that it stands for, such as <c>./data</c>.</summary>
+    public const string PathLabel = "swarmnet.path";
+
+    /// <summary>Describes a volume's last upload. It is a file in the volume, so moves and backups keep it.</summary>
+    public const string Record = ".swarmnet-files";
+
+    /// <summary>Starts the notice of a task whose volume did not take the uploaded files.</summary>
+    public const string NotApplied = "the uploaded files were not applied";
+}

@@ -1,0 +1,129 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Archives;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>
+/// Puts uploaded files into a volume, but only while it holds nothing except an earlier upload. Files are never merged
+/// with data, because a database does not survive a foreign file beside its own.
+/// </summary>
+/// <param name="directory">of the volume's data</param>
+/// <param name="entries">each after its folder</param>
+internal sealed class VolumeSeed(string directory, IReadOnlyList<BundleEntry> entries)
+{
+    /// <summary>Has the digest of the last upload, then the fingerprints of its entries.</summary>
+    private const string RecordName = UploadNames.Record;
+
+    /// <summary>Replaces the digest while entries of two uploads may be present.</summary>
+    private const string Incomplete = "incomplete";
+
+    private const int MaxDepth = 64;
+    private const UnixFileMode RecordMode = (UnixFileMode)0b110_100_100;
+
+    private readonly string _digest =
+        Hash(Encoding.UTF8.GetBytes(string.Concat(entries.Select(entry => $"{Fingerprint(entry)}{(int)entry.Mode}"))));
+
+    /// <summary>The upload differs from the last one, and the volume has data.</summary>
+    public bool IsBlocked()
+    {
+        var record = ReadRecord();
+        return record[0] != _digest && FindUploaded(record) is null;
+    }
+
+    /// <summary>Does nothing if <see cref="IsBlocked"/>. Completes an interrupted call.</summary>
+    public void Apply(uint user, uint group)
+    {
+        var record = ReadRecord();
+        if (record[0] == _digest || FindUploaded(record) is not { } present)
+            return;
+        var writer = new BundleWriter(directory, user, group);
+        WriteRecord(writer, Incomplete, present.Concat(entries));
+        var kept = entries.Select(entry => (entry.Name, entry.Kind));
+        foreach (var dropped in present.ExceptBy(kept, entry => (entry.Name, entry.Kind)).Reverse())
+            writer.Delete(dropped);
+        // A running task may have an unchanged file open.
+        var unchanged = present.Select(entry => (Fingerprint(entry), entry.Mode));
+        foreach (var entry in entries.ExceptBy(unchanged, entry => (Fingerprint(entry), entry.Mode)))
+            writer.Write(entry);
+        WriteRecord(writer, _digest, entries);
+    }
+
+    private string[] ReadRecord()
+    {
+        using var root = VolumeEntry.OpenRoot(directory);
+        using var file = root.Open(RecordName);
+        return file is { IsFile: true } && ReadContent(file) is { } content
+            ? Encoding.UTF8.GetString(content).Split('\n')
+            : [""];
+    }
+
+    private static void WriteRecord(BundleWriter writer, string digest, IEnumerable<BundleEntry> listed)
+    {
+        var lines = listed.Where(entry => entry.Name.Length > 0).Select(Fingerprint).Distinct().Prepend(digest);
+        writer.Write(new(RecordName, BundleKind.Regular, RecordMode, Encoding.UTF8.GetBytes(string.Join('\n', lines))));
+    }
+
+    /// <returns>the entries of the last upload; null if a task has added, changed or deleted a file</returns>
+    private List<BundleEntry>? FindUploaded(string[] record)
+    {
+        var known = record.Skip(1).ToHashSet(StringComparer.Ordinal);
+        var found = new List<BundleEntry>();
+        var (count, bytes) = (0, 0);
+        using var root = VolumeEntry.OpenRoot(directory);
+        foreach (var entry in Walk(root, "", depth: 0))
+        {
+            // A task can forge the record, so the record does not bound the work.
+            bytes += entry?.Content.Length ?? 0;
+            if (entry is null || ++count > 2 * FileBundle.MaxEntries || bytes > 2 * FileBundle.MaxBytes)
+                return null;
+            if (known.Contains(Fingerprint(entry)))
+                found.Add(entry);
+            else if (entry.Kind != BundleKind.Folder) // engines create folders as mount points
+                return null;
+        }
+        return record[0] == Incomplete || found.Count == known.Count ? found : null;
+    }
+
+    /// <returns>null for each entry that no upload can have</returns>
+    private static IEnumerable<BundleEntry?> Walk(VolumeEntry folder, string prefix, int depth)
+    {
+        foreach (var path in Directory.EnumerateFileSystemEntries(folder.HandlePath))
+        {
+            var name = prefix + Path.GetFileName(path);
+            if (name is RecordName or BundleWriter.Unfinished)
+                continue;
+            using var child = folder.Open(Path.GetFileName(path));
+            if (child is { IsDirectory: true } && depth < MaxDepth)
+            {
+                yield return new(name, BundleKind.Folder, child.Mode, []);
+                foreach (var entry in Walk(child, name + "/", depth + 1))
+                    yield return entry;
+            }
+            else if (child is { IsFile: true } && ReadContent(child) is { } content)
+                yield return new(name, BundleKind.Regular, child.Mode, content);
+            else if (child is not null && new FileInfo(path).LinkTarget is { } target)
+                yield return new(name, BundleKind.Link, child.Mode, Encoding.UTF8.GetBytes(target));
+            else
+                yield return null;
+        }
+    }
+
+    /// <summary>Takes no lock, unlike <see cref="File.OpenRead"/>: a running task may use locks on the file.</summary>
+    private static byte[]? ReadContent(VolumeEntry file)
+    {
+        using var handle = FileCalls.OpenFile(file.HandlePath, followsLink: true);
+        var length = handle is null ? long.MaxValue : RandomAccess.GetLength(handle);
+        if (length > FileBundle.MaxBytes)
+            return null;
+        var content = new byte[length];
+        return RandomAccess.Read(handle!, content, 0) == length ? content : null;
+    }
+
+    /// <summary>Without mode and owner, which many images set when they start.</summary>
+    private static string Fingerprint(BundleEntry entry) =>
+        Hash([(byte)entry.Kind, .. Encoding.UTF8.GetBytes(entry.Name), 0, .. entry.Content]);
+
+    private static string Hash(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(SHA256.HashData(data), 0, 16);
+}

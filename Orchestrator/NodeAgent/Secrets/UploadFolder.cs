@@ -1,0 +1,58 @@
+using System.Globalization;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Secrets;
+
+/// <summary>
+/// Holds the uploads of one container in memory: unpacked if they are mounted read-only, and otherwise as they were
+/// sent, so that a volume can be filled without the managers.
+/// </summary>
+internal sealed class UploadFolder(string path, ContainerSpec container)
+{
+    public bool Exists => Directory.Exists(path);
+
+    public ImmutableArray<FileReference> Secrets { get; } = [.. container.Secrets.Where(Uploads.IsUpload)];
+
+    /// <summary>The folder appears complete or not at all.</summary>
+    /// <param name="bundles">the data of <see cref="Secrets"/></param>
+    public void Write(IEnumerable<ReadOnlyMemory<byte>> bundles)
+    {
+        var unfinished = path + ".new";
+        TaskFolder.Delete(unfinished);
+        Directory.CreateDirectory(
+            unfinished, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        foreach (var (secret, bundle) in Secrets.Zip(bundles))
+        {
+            var entries = FileBundle.Unpack(bundle.ToArray());
+            var writer = new BundleWriter(
+                unfinished, TaskFileStore.Number(secret.User), TaskFileStore.Number(secret.Group));
+            File.WriteAllBytes(Path.Join(unfinished, NameOf(secret) + ".bundle"), bundle.Span);
+            foreach (var entry in container.VolumeFor(secret) is null ? entries : [])
+                writer.Write(entry with { Name = Path.Join(NameOf(secret), entry.Name) });
+        }
+        Directory.Move(unfinished, path);
+    }
+
+    public List<BundleEntry> EntriesOf(FileReference secret) =>
+        FileBundle.Unpack(File.ReadAllBytes(Path.Join(path, NameOf(secret) + ".bundle")));
+
+    /// <summary>The read-only mounts.</summary>
+    public TaskFolder Mounts() => new TaskFolder(path, [], [])
+    {
+        Unpacked = [.. Secrets.Where(secret => container.VolumeFor(secret) is null).Select(Hosted)],
+    }.Probed();
+
+    private HostedFile Hosted(FileReference secret)
+    {
+        var root = Path.Join(path, NameOf(secret));
+        var program = EntriesOf(secret).Find(
+            entry => entry.Kind == BundleKind.Regular && entry.Mode.HasFlag(UnixFileMode.UserExecute));
+        return new HostedFile(root, secret.UploadTarget(), IsExecutable: program is not null)
+        {
+            Program = Path.Join(root, program?.Name),
+        };
+    }
+
+    private string NameOf(FileReference secret) => Secrets.IndexOf(secret).ToString(CultureInfo.InvariantCulture);
+}
