@@ -1,3 +1,4 @@
+using Orchestrator.Client.CommandLine;
 using Orchestrator.Client.Transport;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Http;
@@ -35,14 +36,15 @@ internal static class TwoTeams
     public static string TcpAddress(this ApiHost host) => host.Address.Replace("http:", "tcp:", StringComparison.Ordinal);
 
     /// <param name="onRequest">runs before each request of the command</param>
-    public static Task<CliOutcome> RunLineAsync(this ApiHost host, string line, Action<HttpRequestMessage>? onRequest = null)
+    public static Task<CliOutcome> RunLineAsync(
+        this ApiHost host, string line, Action<HttpRequestMessage>? onRequest = null, Func<CliContext, CliContext>? adapt = null)
     {
         var address = ApiAddress.Parse(host.TcpAddress()) with { Decorate = inner => new Observer(inner, onRequest) };
-        return CliRun.RunAsync(context => context with { FixedAddress = address }, line.Split(' '));
+        return CliRun.RunAsync(context => (adapt?.Invoke(context) ?? context) with { FixedAddress = address }, line.Split(' '));
     }
 
-    public static Task<CliOutcome> RunLineAsync(this TestUser user, string line) =>
-        user.Host.RunLineAsync(line, request => request.Headers.Add(ApiAuthenticator.TokenHeader, user.Token));
+    public static Task<CliOutcome> RunLineAsync(this TestUser user, string line, Func<CliContext, CliContext>? adapt = null) =>
+        user.Host.RunLineAsync(line, request => request.Headers.Add(ApiAuthenticator.TokenHeader, user.Token), adapt);
 
     private sealed class Observer(HttpMessageHandler inner, Action<HttpRequestMessage>? onRequest)
         : MessageProcessingHandler(inner)

@@ -2,7 +2,6 @@ using System.Text;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Security;
-using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Access;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 
@@ -29,9 +28,62 @@ public sealed class BuiltImageTests
     {
         await PushAsync("site:1", 1);
         await DeployAsync("red", "site:1");
-        Assert.That(await BuildAsync("red", "build: ., image: 'site:1'"), Does.Contain("no node received site:1"));
-        Assert.That(await BuildAsync("blue", "build: ., image: 'site:1'"),
+        Assert.That(await BuildAsync("default", "build: ., image: 'site:1'"),
             Does.Contain("a service of another namespace uses the image site:1").And.Not.Contain("shop_web"));
+    }
+
+    [TestCase("default", "nginx", "swarmnet-ns_default_nginx:latest")]
+    [TestCase("red", "reg.test:5000/a/b:V1", "swarmnet-ns_red_reg.test-5000__a__b:V1")]
+    public async Task A_deployer_builds_under_a_private_name(string space, string image, string tag) => Assert.That(
+        await BuildAsync(space, $"build: ., image: '{image}'", "deployer"), Does.Contain($"no node received {tag}"));
+
+    [Test]
+    public async Task A_deployer_pushes_no_other_name(
+        [Values("nginx:1", "swarmnet-ns_blue_site:1", "swarmnet-ns_red_x/site:1")] string tag, [Values("images", "built-images")] string route)
+    {
+        var user = await _host.CreateUserAsync("ann", "deployer:red");
+        Expect(403, await user.PostAsync(PushPath(route, tag), ""));
+        Expect(200, await user.PostAsync(PushPath("built-images", "swarmnet-ns_red_site:1"), ""));
+    }
+
+    [Test]
+    public async Task A_deployer_cannot_replace_the_image_of_a_service_with_host_access()
+    {
+        Expect(201, await _host.PostAsync("/ns/red/services/create", """
+            {"TaskTemplate":{"ContainerSpec":{"Image":"swarmnet-ns_red_site:1","CapabilityAdd":["SYS_ADMIN"]}}}
+            """));
+        var user = await _host.CreateUserAsync("ann", "deployer:red");
+        Expect(403, await user.PostAsync(PushPath("built-images", "swarmnet-ns_red_site:2"), ""));
+    }
+
+    [Test]
+    public async Task A_build_does_not_bypass_the_allowed_registries()
+    {
+        Assert.That((await _host.RunLineAsync("access update --allow-registry docker.io/library")).ExitCode, Is.Zero);
+        Assert.That(await BuildAsync("red", "build: .", "deployer"), Does.Contain("this cluster restricts registries"));
+    }
+
+    [TestCase("swarmnet-ns_red_site:1")]
+    [TestCase("docker.io/library/swarmnet-ns_red_site:swarmnet-4bf5")]
+    [TestCase("4bf5")]
+    [TestCase("sha256:4bf5")]
+    public async Task Only_its_namespace_runs_a_private_image(string image)
+    {
+        await PushAsync("swarmnet-ns_red_site:1", 1);
+        var user = await _host.CreateUserAsync("ann", "deployer:red", "deployer:blue");
+        var body = $$"""{"TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} } }""";
+        Expect(403, await user.PostAsync("/ns/blue/services/create", body));
+        Expect(201, await user.PostAsync("/ns/red/services/create", body));
+    }
+
+    [TestCase("red", "build: ., ", "swarmnet-ns_red_site:1@")]
+    [TestCase("red", "", "site:1")]
+    [TestCase("blue", "build: ., ", "site:1")]
+    public async Task A_deployment_without_a_build_uses_only_an_own_build(string space, string build, string expected)
+    {
+        await PushAsync("swarmnet-ns_red_site:1", 1);
+        var error = await BuildAsync(space, build + "image: 'site:1'", "deployer", "-d --resolve-image never");
+        Assert.That(_host.State.In(space).ServiceNamed("shop_web")?.Spec.Template.Container.Image, Does.StartWith(expected), error);
     }
 
     [TestCase("shop_web:latest", 1)]
@@ -68,8 +120,10 @@ public sealed class BuiltImageTests
     }
 
     /// <returns>the error output; the nodes take no images, so an accepted push ends with "no node received"</returns>
-    private async Task<string> BuildAsync(string space, string service) => (await CliRun.RunAsync(
-        context => context with
+    private async Task<string> BuildAsync(string space, string service, string role = "admin", string flags = "--build")
+    {
+        var user = await _host.CreateUserAsync("builder", role == "admin" ? role : $"{role}:{space}");
+        var outcome = await user.RunLineAsync($"-n {space} stack deploy {flags} shop", context => context with
         {
             ReadFile = path => path == "/compose.yaml"
                 ? Encoding.UTF8.GetBytes($"services: {{ web: {{ {service} }} }}")
@@ -80,6 +134,10 @@ public sealed class BuiltImageTests
                     await output.WriteAsync(ImageArchives.Legacy(tag, [ImageArchives.Layer("owner", space)]), ct);
                 return 0;
             },
-        },
-        ["-H", _host.TcpAddress(), "-n", space, "stack", "deploy", "--build", "shop"])).Error;
+        });
+        return outcome.Error;
+    }
+
+    private static string PushPath(string route, string tag) =>
+        $"/ns/red/swarmnet/v1/{route}/push?node=node2&tagged-at=1&image={tag}@{PushedReference.DigestOf([1])}";
 }

@@ -93,13 +93,15 @@ internal sealed class DeployedPaths(
                 Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = name, Writable = !mount.ReadOnly,
             };
 
+        // The file may now mount only a part of the folder.
         string? Guess(ServiceSpecDto spec, MountDto mount) => (
             from path in plan.ProjectPaths
+            from name in PathNames.WithParents(path.Value)
             let end = string.Concat(
-                path.Value.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part))
-            let isSameMount = wanted[path.Key].Contains((spec.Name, mount.Target))
+                name.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part))
+            let isSameMount = name == path.Value && wanted[path.Key].Contains((spec.Name, mount.Target))
             where mount.Source!.TrimEnd('/').EndsWith(end, StringComparison.Ordinal) && (isSameMount || end.Length > 0)
             orderby isSameMount descending, end.Length descending
-            select path.Value).FirstOrDefault();
+            select name).FirstOrDefault();
     }
 }

@@ -1,0 +1,173 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Access;
+using static Orchestrator.Tests.Support.Builders.TestUsers;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+/// <summary>A remote client deploys, each time from a new checkout.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class UploadedPathTests
+{
+    private readonly string _home = Directory.CreateTempSubdirectory("swarmnet-checkouts-").FullName;
+    private ApiHost _host = null!;
+    private TestUser _user = null!;
+
+    private Service App => _host.State.ServiceNamed("shop_app")!;
+
+    private ContainerSpec Container => App.Spec.Template.Container;
+
+    private string Mounts => string.Join(' ', Container.Mounts.Select(
+        mount => $"{Path.Join(mount.Source, mount.Volume?.Subpath)}:{mount.Target}{(mount.ReadOnly ? ":ro" : "")}"));
+
+    private string Files => string.Join(' ',
+        from secret in Container.Secrets
+        from entry in FileBundle.Unpack(_host.State.Secrets[secret.Id.Value].Data.ToArray())
+        where entry.Kind == BundleKind.Regular
+        select $"{Path.Join(secret.UploadTarget(), entry.Name)}={Encoding.UTF8.GetString(entry.Content)}");
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _host = await ApiHost.StartManagerAsync();
+        _user = await _host.CreateUserAsync("ann", "deployer");
+    }
+
+    [TearDown]
+    public async Task StopAsync()
+    {
+        await _host.DisposeAsync();
+        Directory.Delete(_home, recursive: true);
+    }
+
+    [TestCase("./a.conf:/a", "a.conf=1", "", "/a=1")]
+    [TestCase("./conf/:/c/:ro", "conf/x/a=1", "", "/c/x/a=1")]
+    [TestCase("./conf:/etc/app", "conf/a=1", "", "/etc/app/a=1")]
+    [TestCase("./conf:/etc/app ./b:/etc/app/b", "conf/a=1 b=2", "", "/etc/app/a=1 /etc/app/b= /etc/app/b=2")]
+    [TestCase("./conf:/etc/app:rw", "conf/a=1", "shop_path.conf:/etc/app", "/etc/app/a=1")]
+    [TestCase("./data:/d", "", "shop_path.data:/d", "")]
+    [TestCase("./data:/d", "data/.gitkeep=", "shop_path.data:/d", "")]
+    [TestCase("./data:/d", "data/a=1", "shop_path.data:/d", "/d/a=1")]
+    [TestCase("./acme:/a", "acme=", "shop_file.acme/acme:/a", "/a=")]
+    [TestCase("./data/wal:/w:ro ./data:/d", "", "shop_path.data/wal:/w:ro shop_path.data:/d", "")]
+    [TestCase("./data:/all:ro ./data/db:/d", "data/a=1", "shop_path.data.db:/all/db:ro shop_path.data.db:/d", "/all/a=1")]
+    public async Task Paths_become_uploads_and_volumes_that_another_checkout_does_not_change(
+        string volumes, string local, string mounts, string files)
+    {
+        await DeployAsync(volumes, local);
+        Assert.That((Mounts, Files), Is.EqualTo((mounts, files)));
+        await DeployAsync(volumes, local);
+        await DeployAsync(volumes, local: "");
+        Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [TestCase("./conf:/c:ro")]
+    [TestCase("./conf:/c")]
+    public async Task A_changed_folder_is_a_new_revision(string volumes)
+    {
+        await DeployAsync(volumes, "conf/a=1 conf/b=1");
+        await DeployAsync(volumes, "conf/a=2");
+        Assert.That((App.Revision, Files), Is.EqualTo((2, "/c/a=2")));
+    }
+
+    [Test]
+    public async Task A_volume_that_started_empty_gets_no_files_from_another_laptop()
+    {
+        await DeployAsync("./data:/etc/d", "");
+        Assert.That(await DeployAsync("./data:/etc/d", "data/a=1"), Does.Contain("./data are not uploaded"));
+        Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [TestCase("./data/db:/d:ro", "shop_path.data.db:/d:ro")]
+    [TestCase("./data/db/x:/d", "shop_path.data.db/x:/d")]
+    [TestCase("./data:/d", "shop_path.data:/d shop_path.data.db:/d/db")]
+    public async Task The_volume_of_a_removed_stack_stays_visible_through_any_path(string volumes, string mounts)
+    {
+        const string Name = "shop_path.data.db";
+        await _host.ApplyAsync(Change.Create(new Volume { Id = "0123456789", Name = Name, EngineName = Name, NodeId = FakeNode.Id }));
+        await DeployAsync(volumes, "");
+        Assert.That(Mounts, Is.EqualTo(mounts));
+    }
+
+    [TestCase("./data:/d", "/srv/shop/data:/d")]
+    [TestCase("./data:/new ./data/wal:/w ./other:/o", "/srv/shop/data:/new /srv/shop/data/wal:/w shop_path.other:/o")]
+    [TestCase("./data/wal:/w", "/srv/shop/data/wal:/w")]
+    public async Task A_path_that_a_release_mounted_stays(string volumes, string mounts)
+    {
+        _user = await _host.CreateUserAsync("root", "admin");
+        Expect(201, await _host.PostAsync("/services/create", """
+            {"Name":"shop_app","Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"ContainerSpec":
+             {"Image":"app","Mounts":[{"Type":"bind","Source":"/srv/shop/data","Target":"/d"}]}}}
+            """));
+        await DeployAsync(volumes, "data/a=1");
+        Assert.That((Mounts, Files), Is.EqualTo((mounts, "")));
+    }
+
+    [Test]
+    public async Task The_data_of_a_removed_service_from_a_release_is_not_replaced_by_an_empty_volume()
+    {
+        await _host.ApplyAsync(Change.Create(new PlacementRecord { ServiceName = "shop_app", Nodes = [FakeNode.Id.Value] }));
+        Assert.That((await RunAsync("./data:/d", "")).Error, Does.Contain("may have left data").And.Contain("use host-mount"));
+    }
+
+    [Test]
+    public async Task An_oversized_path_refuses_only_its_first_deployment()
+    {
+        var large = $"data/a={RandomNumberGenerator.GetHexString(1_200_000)}";
+        var before = _host.State.Index;
+        Assert.That((await RunAsync("./data:/d", large)).Error, Does.Contain("./data cannot be uploaded: it exceeds the limit of 500 KiB"));
+        Assert.That(_host.State.Index, Is.EqualTo(before));
+        await DeployAsync("./data:/d", "data/a=1");
+        Assert.That(await DeployAsync("./data:/d", large), Does.Contain("keeps its data"));
+        Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task Similar_paths_get_different_volumes()
+    {
+        var deep = new string('x', 70);
+        await DeployAsync($"./a/b:/1 ./a.b:/2 ./a-b:/3 ./A/b:/4 ../a/b:/5 ./{deep}1:/6 ./{deep}2:/7", "");
+        Assert.That(Container.Mounts.Select(mount => mount.Source.ToLowerInvariant()), Is.Unique.And.All.Match("^shop_path[-.a-z0-9]{1,55}$"));
+    }
+
+    [Test]
+    public async Task A_node_of_an_earlier_release_gets_no_task_with_uploads()
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        foreach (var name in (string[])["a", "b"])
+            shop.Cluster.Plane.ChangeNode(name, node => node with
+            {
+                Description = node.Description with { Abilities = node.Description.Abilities & ~Uploads.Ability },
+            });
+        await shop.SucceedAsync("secret create files /srv/shop/compose.yaml", "data");
+        await shop.SucceedAsync(
+            "service create -d --no-resolve-image --name shop_app --replicas 3 --secret source=files,target=swarmnet.files:/c app");
+        Assert.That(shop.NodesOf("app"), Is.EqualTo("ccc"));
+    }
+
+    /// <returns>the warnings</returns>
+    private async Task<string> DeployAsync(string volumes, string local)
+    {
+        var outcome = await RunAsync(volumes, local);
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+        return outcome.Error;
+    }
+
+    private Task<CliOutcome> RunAsync(string volumes, string local)
+    {
+        var folder = Directory.CreateDirectory(Path.Join(_home, Path.GetRandomFileName())).FullName;
+        File.WriteAllText(
+            Path.Join(folder, "compose.yaml"),
+            $"services: {{app: {{image: app, volumes: ['{string.Join("', '", volumes.Split(' '))}']}}}}");
+        foreach (var parts in local.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(file => file.Split('=')))
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(Path.Join(folder, parts[0]))!);
+            File.WriteAllText(Path.Join(folder, parts[0]), parts[1]);
+        }
+        return _user.RunLineAsync(
+            "stack deploy -d --resolve-image never shop", context => context with { Folder = folder, ReadFile = File.ReadAllBytes });
+    }
+}
