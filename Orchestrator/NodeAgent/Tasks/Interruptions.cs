@@ -1,4 +1,5 @@
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
@@ -14,11 +15,16 @@ internal static class Interruptions
         && task is { Dropped: false, Stopped: false, Assignment.Desired: < TaskState.Shutdown }
         && !task.Status.State.IsTerminal();
 
-    /// <returns>the container, with its <see cref="ContainerObservation.Interruption"/></returns>
+    /// <returns>the container with the reason of its exit: a shutdown, or the output of its health check</returns>
     /// <exception cref="RuntimeException">the engine does not respond</exception>
     public static async Task<ContainerObservation> CheckAsync(
         AgentContext agent, TaskRecord task, ContainerObservation container, CancellationToken ct)
     {
+        if (task.Unhealthy && container is { State: ContainerState.Exited, HealthOutput: { Length: > 0 } output })
+            container = container with
+            {
+                LastLine = InertText.Of(await OutputRedaction.HideAsync(agent, task.Assignment, output, ct)),
+            };
         if (!NeedsCheck(task, container))
             return container;
         if ((task.Boot.Length > 0 && task.Boot != agent.Uptime().Boot) || await agent.IsHostStopping(agent.Clock, ct))

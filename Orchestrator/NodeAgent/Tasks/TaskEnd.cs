@@ -28,7 +28,10 @@ internal static class TaskEnd
     public static TaskStatus ByItself(TaskRecord task, ContainerObservation ended, DateTimeOffset now)
     {
         if (task.Unhealthy)
-            return Status(TaskState.Failed, "failed", ended, now) with { Error = IllnessOf(task) };
+            return Status(TaskState.Failed, "failed", ended, now) with
+            {
+                Error = IllnessOf(task) + (task.Lifeless.Length > 0 ? "" : Suffix(ended.LastLine)),
+            };
         if (ended.Interruption.Length > 0)
             return Status(TaskState.Failed, "failed", ended, now) with { Error = ended.Interruption };
         return ended.ExitCode == 0

@@ -284,14 +284,14 @@ public sealed class ProcessLifeTests
             Args = ["1000"],
             Health = new HealthCheck
             {
-                Test = ["CMD-SHELL", $"test ! -e {flag}"], Interval = TimeSpan.FromMilliseconds(50), Retries = 2,
+                Test = ["CMD-SHELL", $"! cat {flag}"], Interval = TimeSpan.FromMilliseconds(50), Retries = 2,
             },
         }));
 
         Assert.That((await _host.Runtime.InspectAsync(id, default))?.Health, Is.Not.EqualTo(ContainerHealth.None));
         await ProcessHost.AwaitAsync(_host.Runtime, id, seen => seen.Health == ContainerHealth.Healthy, "health");
-        await File.WriteAllTextAsync(flag, "");
-        await ProcessHost.AwaitAsync(_host.Runtime, id, seen => seen.Health == ContainerHealth.Unhealthy, "sickness");
+        await File.WriteAllTextAsync(flag, "refused");
+        await ProcessHost.AwaitAsync(_host.Runtime, id, seen => seen is { Health: ContainerHealth.Unhealthy, HealthOutput: "refused" }, "sickness");
     }
 
     [Test]

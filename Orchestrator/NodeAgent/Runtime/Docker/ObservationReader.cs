@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Orchestrator.Core.Names;
 using Engine = Docker.DotNet.Models;
 
@@ -26,6 +27,7 @@ internal static class ObservationReader
             ExitCode = phase == ContainerState.Exited ? (int)state.ExitCode : null,
             OutOfMemory = state.OOMKilled,
             Health = Health(state.Health?.Status),
+            HealthOutput = HealthOutput(state.Health),
             Error = state.Error ?? "",
             StartedAt = startedAt,
             FinishedAt = phase == ContainerState.Exited ? EngineTime.Parse(state.FinishedAt) : null,
@@ -76,6 +78,15 @@ internal static class ObservationReader
         "unhealthy" => ContainerHealth.Unhealthy,
         _ => ContainerHealth.None,
     };
+
+    /// <summary>The last check may have no output, because it was killed together with the container.</summary>
+    private static string HealthOutput(Engine.Health? health)
+    {
+        var tail = new OutputTail();
+        foreach (var check in (health?.Log ?? []).Where(check => check.ExitCode != 0))
+            tail.Add(Encoding.UTF8.GetBytes($"\n{check.Output}"));
+        return tail.Text;
+    }
 
     /// <summary>The list tells health only in its words for people.</summary>
     private static ContainerHealth HealthOfStatus(string status) =>

@@ -17,11 +17,15 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
         if (plan.HealthTest.IsEmpty)
             return seen;
         if (seen.State != ContainerState.Running)
-            return seen with { Health = Forget(seen.ContainerId) ?? ContainerHealth.Starting };
+            return seen with
+            {
+                Health = Forget(seen.ContainerId) ?? ContainerHealth.Starting,
+                HealthOutput = _entries.GetValueOrDefault(seen.ContainerId)?.Output ?? "",
+            };
         var entry = _entries.GetOrAdd(seen.ContainerId, static _ => new WatchedContainer());
-        entry.Begin(ending => new HealthProbe(plan, seen.Pid, time).RunAsync(
+        entry.Begin(ending => new HealthProbe(plan, seen.Pid, time, line => entry.Output = line).RunAsync(
             seen.StartedAt ?? time.GetUtcNow(), health => Report(seen.ContainerId, entry, health), ending));
-        return seen with { Health = entry.Health };
+        return seen with { Health = entry.Health, HealthOutput = entry.Output };
     }
 
     internal ContainerHealth? Forget(string containerId)
@@ -61,6 +65,8 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
 
         internal ContainerHealth Health { get; set; } = ContainerHealth.Starting;
 
+        internal string Output { get; set; } = "";
+
         internal void Begin(Func<CancellationToken, Task> loop)
         {
             lock (_gate)
@@ -98,7 +104,8 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
 
 /// <summary>Runs one task's health check.</summary>
 /// <param name="pid">of the task</param>
-internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time)
+/// <param name="onOutput">gets the last line of each failed check</param>
+internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, Action<string> onOutput)
 {
     private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DefaultStartInterval = TimeSpan.FromSeconds(5);
@@ -129,7 +136,10 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time)
         try
         {
             var limit = LongWait.Capped(Or(plan.Health.Timeout, DefaultInterval));
-            return (await _command.RunAsync(command, limit, time, ct)).ExitCode == 0;
+            var end = await _command.RunAsync(command, limit, time, ct);
+            if (end is { ExitCode: not 0, LastWords.Length: > 0 })
+                onOutput(end.LastWords);
+            return end.ExitCode == 0;
         }
         catch (Exception e) when (e is Win32Exception or IOException)
         {
