@@ -15,6 +15,7 @@ internal static class MeantDifferences
         new("etcd-env-file", "Replicas", DotEnv),
         new("pihole-dotenv", Env, DotEnv),
         new("every-key", Mounts, "the service's tmpfs is there"),
+        new("every-key", "my-web-container", "container_name is a DNS alias"),
         new("every-key", "> Ports", "a port on 127.0.0.1 is published on that address only"),
         new("every-key", "Labels > swarmnet.devices", SecurityContext),
         new("every-key", "Labels > swarmnet.pid", SecurityContext),

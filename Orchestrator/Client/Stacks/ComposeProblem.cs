@@ -16,6 +16,12 @@ public readonly record struct ComposePlace(ComposeFile Source, int Line)
 /// <param name="IsError">nothing can be deployed before it is put right</param>
 public sealed record ComposeProblem(ComposePlace Place, string Text, bool IsError)
 {
+    /// <summary>The key or field that <see cref="Text"/> starts with, before a colon; may be empty.</summary>
+    public string Subject { get; init; } = "";
+
+    /// <summary>The text without its subject. Warnings with the same detail are shown as one.</summary>
+    public string Detail => Subject.Length == 0 ? Text : Text[(Subject.Length + 2)..];
+
     public override string ToString() => $"{Place}: {(IsError ? "" : "warning: ")}{Text}";
 }
 

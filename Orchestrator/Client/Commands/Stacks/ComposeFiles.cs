@@ -42,8 +42,8 @@ internal static class ComposeFiles
 
     public static void Tell(Invocation run, IEnumerable<ComposeProblem> warnings)
     {
-        foreach (var warning in warnings)
-            run.Error.WriteLine(warning);
+        foreach (var line in WarningReport.Lines(warnings))
+            run.Error.WriteLine(line);
     }
 
     public static CliException Refusal(int exitCode, IReadOnlyCollection<ComposeProblem> errors, bool areManifests) =>
@@ -69,11 +69,19 @@ internal static class ComposeFiles
     private static ComposeInput InputOf(InputFiles files, string stack) =>
         files.ToInput(stack, files.Named.Count > 0 ? files.Named : [FindUsual(files)]);
 
-    private static string FindUsual(InputFiles files) =>
-        Array.Find(Usual, name => IsThere(files, files.FullPath(name)))
+    private static string FindUsual(InputFiles files)
+    {
+        var found = Array.Find(Usual, name => IsThere(files, files.FullPath(name)))
             ?? throw CliException.Usage(
                 "no Compose file found", $"in {files.Context.Folder}: {string.Join(", ", Usual)}",
                 $"Specify a file with {Files} FILE, or - for standard input");
+        // Not merged, because an override file often has settings for development.
+        foreach (var name in Usual.Select(name => name.Replace(".", ".override.", StringComparison.Ordinal)))
+            if (IsThere(files, files.FullPath(name)))
+                files.Context.Error.WriteLine($"{name}: warning: this file is not read, although Docker Compose would "
+                    + $"merge it. To merge it, add -c {found} -c {name}; to leave it out, add -c {found}");
+        return found;
+    }
 
     /// <summary>Also when it cannot be read: why is told when it has to be.</summary>
     private static bool IsThere(InputFiles files, string path)

@@ -10,9 +10,6 @@ internal sealed class ManifestProblems
     private readonly HashSet<YamlValue> _read = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<YamlValue> _skipped = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>By text: a warning that applies to many objects is shown once.</summary>
-    private readonly OrderedDictionary<string, OrderedDictionary<string, ComposePlace>> _warnings = [];
-
     public bool HasErrors => _problems.HasErrors;
 
     public void MarkRead(YamlValue value) => _read.Add(value);
@@ -25,12 +22,7 @@ internal sealed class ManifestProblems
 
     public void Error(ComposePlace place, string subject, string text) => _problems.Error(place, $"{subject}: {text}");
 
-    public void Warn(ComposePlace place, string subject, string text)
-    {
-        if (!_warnings.TryGetValue(text, out var places))
-            _warnings[text] = places = [];
-        places.TryAdd(subject, place);
-    }
+    public void Warn(ComposePlace place, string subject, string text) => _problems.Warning(place, subject, text);
 
     /// <returns>the warnings</returns>
     /// <exception cref="ComposeException">there are errors</exception>
@@ -38,17 +30,6 @@ internal sealed class ManifestProblems
     {
         foreach (var warning in earlier)
             _problems.Warning(warning.Place, warning.Text);
-        foreach (var (text, places) in _warnings)
-        {
-            var (subject, place) = places.GetAt(0);
-            var others = places.Count switch
-            {
-                1 => "",
-                2 => " (and in 1 other place)",
-                var count => $" (and in {count - 1} other places)",
-            };
-            _problems.Warning(place, $"{subject}{others}: {text}");
-        }
         return HasErrors ? throw new ComposeException(_problems.All) : _problems.All;
     }
 }

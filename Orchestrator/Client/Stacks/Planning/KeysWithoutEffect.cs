@@ -1,11 +1,8 @@
-using Orchestrator.Client.Stacks.Reading;
-
 namespace Orchestrator.Client.Stacks.Planning;
 
 /// <summary>What a service may say for a single container, and what to write in its place.</summary>
 internal static class KeysWithoutEffect
 {
-    private const string Links = "links";
     private const string CpuLimit = "use deploy: { resources: { limits: { cpus: \"0.5\" } } }";
     private const string NoNeed = "no replacement is needed";
     private const string OwnSpace = "each task has its own namespaces";
@@ -21,8 +18,6 @@ internal static class KeysWithoutEffect
         ("cgroup", OwnSpace),
         ("cgroup_parent", OnNodes),
         ("cgroupns_mode", OwnSpace),
-        ("container_name", "tasks are reached by the service name. To add an alias, use "
-            + "networks: { default: { aliases: [NAME] } }"),
         ("cpu_count", CpuLimit),
         ("cpu_percent", CpuLimit),
         ("cpu_period", CpuLimit),
@@ -60,9 +55,5 @@ internal static class KeysWithoutEffect
     {
         foreach (var (key, instead) in All)
             service.Ignore(key, instead, zeroIsValue: key is "cpuset" or "mem_swappiness");
-        foreach (var link in service.Texts(Links))
-            if (Shown.Short(link.Text).Split(':') is [var other, var name] && other != name)
-                service.Warning(Links, $"the alias {name} has no effect: in service {other}, set "
-                    + $"networks: {{ default: {{ aliases: [{name}] }} }}", link.Place);
     }
 }

@@ -41,7 +41,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     /// <inheritdoc cref="Error(string, string, ComposePlace?)"/>
     public void Warning(string key, string text, ComposePlace? place = null) =>
-        problems.Warning(place ?? PlaceOf(key), $"{At(key)}: {text}");
+        problems.Warning(place ?? PlaceOf(key), At(key), text);
 
     public string? Text(string key) => Find(key) switch
     {

@@ -31,7 +31,14 @@ internal sealed class ServiceChoice
         foreach (var member in _members.Where(member => member.Owner.Length > 0))
             if (!Defines(member.Owner) || OwnerOf(member.Owner) is not null)
                 member.Service.Error(ServicePod.Key, ProblemOf(member.Owner)!);
+        Aliases = new StackAliases(root, this);
+        OneShots = ServiceOrder.OneShots(this);
     }
+
+    public StackAliases Aliases { get; }
+
+    /// <inheritdoc cref="ServiceOrder.OneShots"/>
+    public IReadOnlySet<string> OneShots { get; }
 
     /// <summary>The services that are the init containers and sidecars of this one.</summary>
     public IReadOnlyList<PodMember> MembersOf(string key) => _members.FindAll(member => member.Owner == key);

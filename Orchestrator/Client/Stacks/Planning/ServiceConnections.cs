@@ -42,10 +42,21 @@ internal sealed class ServiceConnections
             return new ServiceConnections
             {
                 Labels = [KeyValuePair.Create(
-                    ServiceOptions.NetworkFrom.Label, stack.Marks.NameOf(mode[OfService.Length..]))],
+                    ServiceOptions.NetworkFrom.Label, stack.Marks.HostNameOf(mode[OfService.Length..]))],
             };
         return new ServiceConnections();
     }
+
+    /// <summary>The keys of the service's networks.</summary>
+    public static IEnumerable<string> NetworksOf(Section service)
+    {
+        if (NamesNetworks(service))
+            return service.Parts(Networks).Select(network => network.Key);
+        return service.Text(Mode) is { } mode && IsSupported(mode) ? [] : [StackNetworks.Default];
+    }
+
+    private static bool IsSupported(string mode) =>
+        OfNodes.Contains(mode) || mode.StartsWith(OfService, StringComparison.Ordinal);
 
     private static bool NamesNetworks(Section service) =>
         service.Find(Networks) is not (null or YamlList { Items.IsEmpty: true } or YamlMap { Entries.IsEmpty: true });
@@ -53,7 +64,7 @@ internal sealed class ServiceConnections
     private static bool IsAvailable(string mode, Section service)
     {
         var problem = NamesNetworks(service) ? "it cannot be combined with networks. Remove one of the two keys"
-            : OfNodes.Contains(mode) || mode.StartsWith(OfService, StringComparison.Ordinal) ? null
+            : IsSupported(mode) ? null
             : "the supported values are host, none, bridge and service:NAME";
         if (problem is not null)
             service.Warning(Mode, $"{Shown.Short(mode)} has no effect: {problem}");
@@ -74,21 +85,22 @@ internal sealed class ServiceConnections
                 options.Ignore(local, "nodes attach the networks of a task in order of name");
             options.Close();
             if (stack.Networks.Use(network, options.Place, service.At(Networks)) is { } name)
-                attachments.Add(Attach(name, key, aliases, driverOptions));
+                attachments.Add(Attach(name, key, aliases, stack.Services.Aliases.Of(key, network), driverOptions));
         }
         if (!NamesNetworks(service)
             && stack.Networks.Use(StackNetworks.Default, service.Place, service.Path) is { } common)
-            attachments.Add(Attach(common, key, null, null));
+            attachments.Add(Attach(common, key, null, stack.Services.Aliases.Of(key, StackNetworks.Default), null));
         foreach (var twice in attachments.GroupBy(one => one.Target).Where(group => group.Count() > 1))
             service.Error(Networks, $"{twice.Count()} entries refer to the network {twice.Key}: keep only one");
         return [.. attachments.OrderBy(attachment => attachment.Target, StringComparer.Ordinal)];
     }
 
     private static NetworkAttachmentDto Attach(
-        string name, string key, IReadOnlyList<string>? aliases, IReadOnlyDictionary<string, string>? options) => new()
+        string name, string key, IReadOnlyList<string>? aliases, IEnumerable<string> implied,
+        IReadOnlyDictionary<string, string>? options) => new()
         {
             Target = name,
-            Aliases = OfNodes.Contains(name) ? aliases : [.. aliases ?? [], key],
+            Aliases = OfNodes.Contains(name) ? aliases : [.. aliases ?? [], key, .. implied],
             DriverOpts = options,
         };
 }

@@ -72,6 +72,20 @@ internal sealed class ServiceDeployment(Section service)
         return planned;
     }
 
+    /// <summary>Of a service whose completion is awaited. The default policy would run it again and again.</summary>
+    public RestartPolicyDto? RestartOfOneShot()
+    {
+        var policy = Restart();
+        if (Mode() is { ReplicatedJob: not null } or { GlobalJob: not null })
+            return policy;
+        if (policy is null)
+            return new RestartPolicyDto { Condition = "none" };
+        if (policy.Condition == "any")
+            service.Warning(_deploy.Has("restart_policy") ? "deploy" : "restart", "another service waits for this one "
+                + "to complete, but it is restarted after every run: use the restart condition on-failure");
+        return policy with { Condition = policy.Condition ?? "on-failure" };
+    }
+
     public PlacementDto? Placement()
     {
         var place = _deploy.Part("placement");

@@ -33,7 +33,7 @@ internal static class ServiceDomains
         NetworkPolicyOptions.AllowFrom.Read(labels) is { IsEmpty: false } callers
             ? labels.SetItem(NetworkPolicyOptions.AllowFrom.Label, string.Join(',', callers.Select(caller =>
                 caller is { Namespace: null, IsNone: false } && stack.Services.Defines(caller.Service)
-                    ? caller with { Service = stack.Marks.NameOf(caller.Service) }
+                    ? caller with { Service = stack.Marks.HostNameOf(caller.Service) }
                     : caller)))
             : labels;
 

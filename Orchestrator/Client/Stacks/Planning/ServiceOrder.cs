@@ -7,6 +7,7 @@ internal static class ServiceOrder
 {
     private const string DependsOn = "depends_on";
     private const string VolumesFrom = "volumes_from";
+    private const string Completed = "service_completed_successfully";
 
     /// <summary>The labels that say it.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Labels(Section service, Stack stack)
@@ -18,6 +19,13 @@ internal static class ServiceOrder
         if (sources.Length > 0)
             yield return KeyValuePair.Create(ServiceOptions.VolumesFrom.Label, sources);
     }
+
+    /// <summary>The services whose successful completion another service waits for.</summary>
+    public static HashSet<string> OneShots(ServiceChoice services) =>
+    [
+        .. services.Wanted.Values.SelectMany(service => service.Parts(DependsOn))
+            .Where(entry => ConditionOf(entry.Value) == Completed).Select(entry => entry.Key),
+    ];
 
     /// <summary>Each service behind those that it waits for, else as they are written.</summary>
     public static ImmutableArray<string> Sort(ServiceChoice services)
@@ -45,12 +53,14 @@ internal static class ServiceOrder
         }
     }
 
+    private static string? ConditionOf(Section options) =>
+        options.Word("condition", "service_started", "service_healthy", Completed);
+
     private static IEnumerable<string> Waits(Section service, Stack stack)
     {
         foreach (var (other, options) in service.Parts(DependsOn))
         {
-            var condition = options.Word(
-                "condition", "service_started", "service_healthy", "service_completed_successfully");
+            var condition = ConditionOf(options);
             var isNeeded = options.Flag("required") ?? true;
             options.Ignore("restart", "a service keeps running when its dependency restarts");
             options.Close();
@@ -58,10 +68,10 @@ internal static class ServiceOrder
             if (stack.Services.OwnerOf(other) is { } owner && stack.Services.Wanted.GetValueOrDefault(owner) == service)
                 continue;
             if (stack.Services.ProblemOf(other) is not { } problem)
-                yield return stack.Marks.NameOf(other) + (condition switch
+                yield return stack.Marks.HostNameOf(other) + (condition switch
                 {
                     "service_healthy" => ":healthy",
-                    "service_completed_successfully" => ":completed",
+                    Completed => ":completed",
                     _ => "",
                 });
             else if (isNeeded)
@@ -79,7 +89,7 @@ internal static class ServiceOrder
             else if (stack.Services.ProblemOf(parts[0]) is { } problem)
                 service.Error(VolumesFrom, problem);
             else
-                yield return stack.Marks.NameOf(parts[0]) + (parts is [_, "ro"] ? ":ro" : "");
+                yield return stack.Marks.HostNameOf(parts[0]) + (parts is [_, "ro"] ? ":ro" : "");
         }
     }
 }

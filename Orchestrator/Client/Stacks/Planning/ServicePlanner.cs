@@ -8,14 +8,15 @@ internal static class ServicePlanner
 {
     public static PlannedService Plan(string key, Section service, Stack stack)
     {
-        StackMarks.CheckName(stack.Marks.NameOf(key), service);
+        StackMarks.CheckName(stack.Marks.HostNameOf(key), service);
+        StackMarks.CheckUnique(key, service, stack.Services.Defines);
         var (container, options) = Container(key, service, stack);
         var deployment = new ServiceDeployment(service);
         var connections = ServiceConnections.Of(key, service, stack);
         var order = ServiceOrder.Labels(service, stack);
         var spec = new ServiceSpecDto
         {
-            Name = stack.Marks.NameOf(key),
+            Name = stack.Marks.HostNameOf(key),
             Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(options))
                 .SetItems(ServiceAutoscaling.Labels(service, deployment.Labels))
                 .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
@@ -24,7 +25,9 @@ internal static class ServicePlanner
             {
                 ContainerSpec = container,
                 Resources = deployment.Resources(),
-                RestartPolicy = deployment.Restart(),
+                RestartPolicy = stack.Services.OneShots.Contains(key)
+                    ? deployment.RestartOfOneShot()
+                    : deployment.Restart(),
                 Placement = deployment.Placement(),
                 Networks = connections.Attachments,
                 LogDriver = service.Part("logging") is { } logging ? LogDriver(logging) : null,

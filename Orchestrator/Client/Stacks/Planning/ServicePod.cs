@@ -80,6 +80,8 @@ internal static class ServicePod
             Name = member.Name, Kind = member.Kind, ContainerSpec = container, Resources = deployment.Resources(),
             Options = options.IsEmpty ? null : options,
         };
+        service.Ignore(StackAliases.ContainerName, $"the container is reached by the names of {member.Owner}");
+        service.Ignore(StackAliases.Links, $"set it in service {member.Owner}");
         KeysWithoutEffect.Warn(service);
         deployment.Close();
         service.Close();

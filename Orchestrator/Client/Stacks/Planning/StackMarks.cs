@@ -11,6 +11,19 @@ internal sealed record StackMarks(string Stack)
 
     public string NameOf(string key) => $"{Stack}_{key}";
 
+    /// <summary>Of a service or a network.</summary>
+    public string HostNameOf(string key) => NameOf(WithoutDots(key));
+
+    /// <summary>Two hyphens keep <c>a.b</c> apart from <c>a-b</c>.</summary>
+    public static string WithoutDots(string name) => name.Replace(".", "--", StringComparison.Ordinal);
+
+    /// <param name="isDefined">tests for a key in the same section</param>
+    public static void CheckUnique(string key, Section thing, Func<string, bool> isDefined)
+    {
+        if (key.Contains('.') && isDefined(WithoutDots(key)))
+            thing.Error($"would get the same name as {Shown.Short(WithoutDots(key))}: rename one of the two");
+    }
+
     /// <summary>Services and networks are found by their names, as hosts are.</summary>
     public static void CheckName(string name, Section thing)
     {

@@ -19,6 +19,8 @@ internal sealed class StackNetworks
         _problems = root.Problems;
         foreach (var (key, network) in root.Parts("networks"))
             _known[key] = Plan(key, network, marks);
+        foreach (var (key, network) in root.Parts("networks"))
+            StackMarks.CheckUnique(key, network, _known.ContainsKey);
         _known.TryAdd(Default, Create(marks.NameOf(Default), marks, root.Place));
     }
 
@@ -44,8 +46,8 @@ internal sealed class StackNetworks
     private static PlannedNetwork Plan(string key, Section network, StackMarks marks)
     {
         if (ExternalName.Of(network, key) is { } external)
-            return new PlannedNetwork(external, null, network.PlaceOf("external"));
-        var name = network.Text("name") ?? marks.NameOf(key);
+            return new PlannedNetwork(StackMarks.WithoutDots(external), null, network.PlaceOf("external"));
+        var name = network.Text("name") is { } stated ? StackMarks.WithoutDots(stated) : marks.HostNameOf(key);
         StackMarks.CheckName(name, network);
         var driver = network.Text("driver") ?? Overlay;
         var options = network.Map("driver_opts");
@@ -67,14 +69,14 @@ internal sealed class StackNetworks
             Attachable = network.Flag("attachable") ?? false,
             EnableIpv4 = network.Flag("enable_ipv4"),
             EnableIpv6 = network.Flag("enable_ipv6"),
-            Ipam = network.Part("ipam") is { } ipam ? Addresses(ipam) : null,
+            Ipam = network.Part("ipam") is { } ipam ? Addresses(ipam, network.Flag("enable_ipv6")) : null,
             Labels = marks.Label(network.Map("labels")),
         };
         network.Close();
         return new PlannedNetwork(name, request, network.Place);
     }
 
-    private static IpamDto Addresses(Section ipam)
+    private static IpamDto Addresses(Section ipam, bool? hasIpv6)
     {
         var pools = new List<IpamPoolDto>();
         foreach (var item in ipam.Items("config"))
@@ -90,6 +92,10 @@ internal sealed class StackNetworks
             });
             pool.Close();
         }
+        // As in Docker, an IPv6 subnet does not enable IPv6.
+        var unused = hasIpv6 == true ? 0 : pools.RemoveAll(pool => pool.Subnet?.Contains(':') == true);
+        if (unused > 0 && hasIpv6 is null)
+            ipam.Warning("config", "the IPv6 subnet has no effect: set enable_ipv6: true on the network");
         var addresses = new IpamDto
         {
             Driver = ipam.Text("driver"),

@@ -34,7 +34,7 @@ internal static class StackServiceNames
             DnsName = key,
             Labels = stack.Marks.Label(name.Map("labels")),
             Network = network ?? networkKey,
-            Services = [.. listed.Select(item => stack.Marks.NameOf(item.Text))],
+            Services = [.. listed.Select(item => stack.Marks.HostNameOf(item.Text))],
             Ports = [.. PortsOf(name)],
             Headless = name.Flag("headless") ?? false,
             PublishNotReady = name.Flag("publish_not_ready") ?? false,

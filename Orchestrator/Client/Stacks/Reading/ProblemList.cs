@@ -4,12 +4,15 @@ namespace Orchestrator.Client.Stacks.Reading;
 internal sealed class ProblemList
 {
     private const int MostErrors = 100;
+
+    /// <summary>Repeats in other places do not count, so that they cannot crowd out another warning.</summary>
     private const int MostWarnings = 500;
 
     private readonly List<ComposeProblem> _all = [];
 
     // What an anchor repeats is said once.
     private readonly HashSet<ComposeProblem> _said = [];
+    private readonly HashSet<string> _details = new(StringComparer.Ordinal);
     private int _errors;
 
     public bool HasErrors => _errors > 0;
@@ -28,19 +31,25 @@ internal sealed class ProblemList
             throw new ComposeException(All);
     }
 
-    public void Warning(ComposePlace place, string text)
-    {
-        if (_all.Count - _errors < MostWarnings)
-            Add(new ComposeProblem(place, text.Trim(), IsError: false));
-        else if (_all.Count - _errors == MostWarnings)
-            Add(new ComposeProblem(place, "further warnings are not shown", IsError: false));
-    }
+    public void Warning(ComposePlace place, string text) => Warn(new(place, text.Trim(), IsError: false));
+
+    public void Warning(ComposePlace place, string subject, string detail) =>
+        Warn(new(place, $"{subject}: {detail.Trim()}", IsError: false) { Subject = subject });
 
     /// <summary>For what makes it pointless to go on: to be thrown.</summary>
     public ComposeException Fatal(ComposePlace place, string text)
     {
         Error(place, text);
         return new ComposeException(All);
+    }
+
+    private void Warn(ComposeProblem warning)
+    {
+        const string Omitted = "further warnings are not shown";
+        if (_details.Contains(warning.Detail) || (_details.Count < MostWarnings && _details.Add(warning.Detail)))
+            Add(warning);
+        else if (_details.Add(Omitted))
+            Add(new ComposeProblem(warning.Place, Omitted, IsError: false));
     }
 
     private bool Add(ComposeProblem problem)
