@@ -7,6 +7,8 @@ internal sealed class HintWriter(TextWriter target, CommandHints hints) : TextWr
 {
     public CommandHints Hints => hints;
 
+    public TextWriter Target => target;
+
     public override Encoding Encoding => target.Encoding;
 
     public override void Write(char value) => target.Write(value);

@@ -18,6 +18,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
     public async Task<int> WatchAsync(string service, bool isRollback, TimeSpan? timeout, CancellationToken ct)
     {
         var reader = new ServiceObserver(run, printer);
+        var failures = new FailureReporter(run, printer);
         var tracker = new ConvergenceTracker(isRollback);
         var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line));
         try
@@ -40,6 +41,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
             _lastProgress = ProgressEvaluator.Evaluate(LastSeen);
             var verdict = tracker.Step(LastSeen, _lastProgress, run.Now);
             printer?.Show(LastSeen, _lastProgress, verdict);
+            await failures.ReportAsync([new ObservedService(LastSeen, _lastProgress, verdict)], token);
             if (verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended)
                 throw Failed(LastSeen, verdict, _lastProgress);
             return verdict.Kind == VerdictKind.Converged;

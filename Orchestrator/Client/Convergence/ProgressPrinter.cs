@@ -40,8 +40,15 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
     /// <summary>Prints a line that the next redraw does not overwrite.</summary>
     public void Note(string line)
     {
-        Show(Array.Empty<string>());
+        Erase();
         output.WriteLine(line);
+    }
+
+    /// <summary>Must precede other output, which the next redraw would otherwise overwrite.</summary>
+    public void Erase()
+    {
+        if (redraw)
+            Show(Array.Empty<string>());
     }
 
     /// <summary>A line that the flags make longer is cut again, because a wrapped line cannot be redrawn.</summary>

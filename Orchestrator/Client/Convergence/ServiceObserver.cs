@@ -53,7 +53,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         var warnings = tasks.SelectMany(task => task.Status.Warnings ?? []).Except(run.ShownWarnings).ToList();
         if (warnings.Count == 0)
             return;
-        printer?.Show(Array.Empty<string>()); // the next redraw would overwrite the warnings
+        printer?.Erase();
         ServiceUpdateCalls.Warn(run, warnings);
     }
 
@@ -91,7 +91,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
     private static ObservedTask Observe(TaskDto task) =>
         new(task.Slot, task.NodeId ?? "", task.Status.State ?? "new", task.DesiredState ?? "running")
         {
-            Reason = task.Status.Err ?? "",
+            Reason = InertText.Of(task.Status.Err ?? ""),
             CreatedAt = task.CreatedAt,
         };
 

@@ -24,6 +24,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         var trackers = services.ToImmutableSortedDictionary(
             name => name, name => new ConvergenceTracker(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
         var reader = new ServiceObserver(run, printer);
+        var failures = new FailureReporter(run, printer);
         var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line));
         try
         {
@@ -46,6 +47,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
                 throw new CliException(ExitCode.NotFound, $"service {gone} was removed during the deployment");
             _last = [.. trackers.Select(pair => Judge(seen[pair.Key], pair.Value))];
             printer?.Show(_last);
+            await failures.ReportAsync(_last, token);
             if (_last.Any(service => service.IsOver))
                 throw Failed();
             return _last.All(service => service.IsConverged);

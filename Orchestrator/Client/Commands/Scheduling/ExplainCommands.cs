@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
@@ -9,10 +10,11 @@ namespace Orchestrator.Client.Commands.Scheduling;
 internal static class ExplainCommands
 {
     public static CliCommand BuildService() => New("service", ServiceClient.Kind,
-        "Show where a service's next task would be placed, or why each node is unsuitable.", RunServiceAsync);
+        "Show why a service's tasks fail or are pending, and where its next task would be placed.", RunServiceAsync);
 
     public static CliCommand BuildTask() => New("task", completes: null,
-        "Show where a task runs and whether its node is still suitable, or why the task is pending.", RunTaskAsync);
+        "Show where a task runs and whether its node is still suitable, or why the task fails or is pending.",
+        RunTaskAsync);
 
     public static CliCommand BuildNode() => New("node", NodeClient.Kind,
         "Show a node's reservations and which pending tasks it could accept; self is this host.", RunNodeAsync);
@@ -40,14 +42,33 @@ internal static class ExplainCommands
     };
 
     private static Task<int> RunServiceAsync(Invocation run, CancellationToken ct) => ShowAsync(
-        run, ExplanationText.Service, PlacementClient.ToJson,
+        run, service => WriteServiceAsync(run, service, ct), PlacementClient.ToJson,
         () => NameSearch.WithHintAsync(run, ServiceClient.Kind, run.Arguments[0], run.Api.ExplainServiceAsync, ct));
 
     private static Task<int> RunTaskAsync(Invocation run, CancellationToken ct) => ShowAsync(
-        run, ExplanationText.Task, PlacementClient.ToJson, () => run.Api.ExplainTaskAsync(run.Arguments[0], ct));
+        run, task => WriteTaskAsync(run, task, ct), PlacementClient.ToJson,
+        () => run.Api.ExplainTaskAsync(run.Arguments[0], ct));
+
+    private static async Task WriteServiceAsync(Invocation run, ServiceExplanationDto service, CancellationToken ct)
+    {
+        var failures = await run.Api.ListFailuresAsync([service.Name], ct);
+        ExplanationText.Service(run, service, await FailureReport.ReadAsync(run.Api, failures, ct));
+    }
+
+    private static async Task WriteTaskAsync(Invocation run, TaskExplanationDto task, CancellationToken ct)
+    {
+        var failed = task.Failing?.TaskId ?? (task.Err is null ? null : task.TaskId);
+        ExplanationText.Task(run, task, failed is null ? new() : await run.Api.GetLastOutputAsync(failed, ct));
+    }
+
+    private static Task WriteNodeAsync(Invocation run, NodeExplanationDto node)
+    {
+        ExplanationText.Node(run, node);
+        return Task.CompletedTask;
+    }
 
     private static Task<int> RunNodeAsync(Invocation run, CancellationToken ct) => ShowAsync(
-        run, ExplanationText.Node, PlacementClient.ToJson, async () =>
+        run, node => WriteNodeAsync(run, node), PlacementClient.ToJson, async () =>
         {
             var name = await NameSearch.OwnNameAsync(run, run.Arguments[0], ct);
             var parts = await NamespaceView.ReadAsync(
@@ -73,14 +94,14 @@ internal static class ExplainCommands
     }
 
     private static async Task<int> ShowAsync<T>(
-        Invocation run, Action<Invocation, T> write, Func<T, JsonNode?> toJson, Func<Task<T>> get)
+        Invocation run, Func<T, Task> write, Func<T, JsonNode?> toJson, Func<Task<T>> get)
     {
         var isJson = run.Choice("--format", "table", "json") == "json";
         var explanation = await get();
         if (isJson)
             run.Out.WriteLine(JsonText.Indented(toJson(explanation)));
         else
-            write(run, explanation);
+            await write(explanation);
         return ExitCode.Ok;
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
@@ -10,16 +11,19 @@ internal static class ExplanationText
     private const int MostWaiting = 20;
     private const int MostClosed = 5;
 
-    public static void Service(Invocation run, ServiceExplanationDto service)
+    public static void Service(Invocation run, ServiceExplanationDto service, IReadOnlyList<FailureReport> causes)
     {
+        var unlisted = causes.ToDictionary(cause => cause.Failure.TaskId, StringComparer.Ordinal);
         foreach (var task in service.Failing ?? [])
-            WriteFailing(run, task, service.Name);
+            WriteFailing(run, task, service.Name, unlisted.Remove(task.TaskId ?? "", out var own) ? own.Output : new());
         if (service.FailingTasks > service.Failing?.Count)
             run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
         foreach (var task in service.Unready ?? [])
-            run.Out.WriteLine($"{task.Name} gets no new connections: {task.Err}");
+            run.Out.WriteLine($"{task.Name} gets no new connections: {InertText.Of(task.Err)}");
         if (service.UnreadyTasks > service.Unready?.Count)
             run.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
+        foreach (var cause in unlisted.Values)
+            cause.WriteTo(run.Out);
         var waiting = service.Waiting == 0
             ? "no pending tasks; an additional task"
             : $"{DecisionText.Count(service.Waiting, "task")} pending "
@@ -27,7 +31,9 @@ internal static class ExplanationText
         run.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Sentence(service.Next)}");
         if (service.Err is { } reason && reason != service.Next.Reason)
             run.Out.WriteLine($"Last scheduling attempt: {reason}");
-        DecisionText.Write(run.Out, service.Next);
+        // The placement of an additional task would distract from the failure.
+        if (service.Waiting > 0 || service.FailingTasks == 0)
+            DecisionText.Write(run.Out, service.Next);
         if (service.Closed is { Count: > 0 } closed)
             WriteClosed(run.Out, closed);
         if (service.Domains is { } domains)
@@ -36,16 +42,18 @@ internal static class ExplanationText
             AutoscaledService.Explain(run, scaling);
     }
 
-    public static void Task(Invocation run, TaskExplanationDto task)
+    public static void Task(Invocation run, TaskExplanationDto task, LastOutputDto output)
     {
         var since = Ages.Ago(task.Since, run.Now);
         var where = task.Node is { } node ? $" on {node.Name}" : "";
         run.Out.WriteLine($"Task {task.Name} ({task.TaskId}): {task.State}{where}, {since}; desired state: "
             + $"{task.DesiredState}");
         if (task.Err is { } error)
-            run.Out.WriteLine(error);
+            run.Out.WriteLine(InertText.Of(error));
         if (task.Failing is { } failing)
-            WriteFailing(run, failing, task.Name[..task.Name.LastIndexOf('.')]);
+            WriteFailing(run, failing, task.Name[..task.Name.LastIndexOf('.')], output);
+        else
+            FailureReport.WriteOutput(run.Out, output);
         if (task.Node is { } own && task.Failing is not { Again: null })
             run.Out.WriteLine(own.Fits
                 ? $"{own.Name} is still suitable for the task"
@@ -83,11 +91,12 @@ internal static class ExplanationText
             run.Out.WriteLine($"and {more} more");
     }
 
-    private static void WriteFailing(Invocation run, FailingTaskDto task, string service)
+    private static void WriteFailing(Invocation run, FailingTaskDto task, string service, LastOutputDto output)
     {
         var times = task.Times == 1 ? "failed" : $"failed {task.Times} times in a row, last";
         var last = task.Since is { } since ? $" {Ages.Ago(since, run.Now)} on {task.Node}: {task.Err}" : "";
-        run.Out.WriteLine($"{task.Name} {times}{last}");
+        run.Out.WriteLine($"{task.Name} {times}{InertText.Of(last)}");
+        FailureReport.WriteOutput(run.Out, output);
         run.Out.WriteLine(task.Again switch
         {
             null => "  The restart policy allows no further restart. To start the task again: "

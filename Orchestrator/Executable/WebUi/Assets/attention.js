@@ -84,6 +84,7 @@ export class Attention {
                         can('read log')
                             && link(['services', one.service.Spec.Name, 'logs'], { class: 'button' }, 'Logs'),
                         one.kind === 'failing'
+                            && one.newest.Revision === one.service.TemplateRevision
                             && one.service.PreviousSpec
                             && actButton('Roll back', () => rollBack(one.service)),
                     ),

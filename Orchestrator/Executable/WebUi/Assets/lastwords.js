@@ -1,7 +1,6 @@
 /** The last lines of a task that has ended: most often they say why. */
 import { Answer } from './answer.js';
-import { frames } from './frames.js';
-import { ask, can } from './server.js';
+import { can, read } from './server.js';
 import { h } from './view.js';
 
 const Lines = 3;
@@ -13,16 +12,8 @@ export function lastWords(task) {
     if (!can('read log')) return null;
     if (!known.has(task.ID)) {
         if (known.size > 200) known.clear();
-        known.set(
-            task.ID,
-            new Answer(async () => {
-                const lines = [];
-                const answer = await ask(`api/tasks/${task.ID}/logs`, { stdout: 1, stderr: 1, tail: Lines });
-                for await (const line of frames(answer)) if (line.kind !== 'problem') lines.push(line.text);
-                return lines.slice(-Lines);
-            }),
-        );
+        known.set(task.ID, new Answer(() => read(`api/swarmnet/v1/tasks/${task.ID}/last-output`)));
     }
-    const lines = known.get(task.ID).get('once');
+    const lines = known.get(task.ID).get('once')?.Lines.slice(-Lines);
     return lines?.length > 0 ? h('pre', { class: 'words', 'aria-label': 'Last log lines' }, lines.join('\n')) : null;
 }

@@ -12,7 +12,7 @@ export const isOver = task => Ended.has(task.State);
 
 export const isBad = task => Bad.has(task.State);
 
-const isWanted = task => !Unwanted.has(task.Desired);
+export const isWanted = task => !Unwanted.has(task.Desired);
 
 export function kindOf(task) {
     if (isBad(task)) return 'failed';

@@ -1,7 +1,7 @@
 /** All that waits or fails, what matters most first. */
 import { ageOf, cluster, kept, tasksOf } from './cluster.js';
 import { now } from './server.js';
-import { Recent, isBad, isJob, kindOf, lastFailures, nodeName, reasonOf, updateOf } from './states.js';
+import { Recent, isBad, isJob, isWanted, kindOf, lastFailures, nodeName, reasonOf, updateOf } from './states.js';
 
 /** A task that gets ready for longer has something to tell. */
 const LongStart = 15_000;
@@ -58,23 +58,27 @@ function* serviceTroubles(service) {
     let recent = 0;
     let last = null;
     let loop = null;
+    // The failures of a revision that was replaced say nothing about the service.
+    const revisions = new Set([service.TemplateRevision]);
+    for (const task of tasksOf(service.ID)) if (isWanted(task)) revisions.add(task.Revision);
+    const current = [...tasksOf(service.ID)].filter(task => revisions.has(task.Revision));
     for (const task of tasksOf(service.ID)) {
         const kind = kindOf(task);
         if (task.Error?.startsWith('crash loop')) loop = task;
         if (kind === 'waiting') waiting.push(task);
         else if (kind === 'starting' && ageOf(task) > LongStart) held.push(task);
         else if (isBad(task) && ageOf(task) < Recent && task.Error) {
-            recent++;
+            if (revisions.has(task.Revision)) recent++;
             if (!(last?.time > task.time)) last = task;
         }
     }
     const open = isJob(service)
         ? []
-        : lastFailures(tasksOf(service.ID))
+        : lastFailures(current)
               .filter(one => one.isOpen)
               .map(one => one.task);
     if (open.length > 0 || recent > 1) {
-        const newest = open.reduce((a, b) => (b.time > a.time ? b : a), last ?? open[0]);
+        const newest = current.filter(task => isBad(task)).reduce((a, b) => (b.time > a.time ? b : a));
         yield {
             key: `failing ${service.ID}`,
             kind: 'failing',

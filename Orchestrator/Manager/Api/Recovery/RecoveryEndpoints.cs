@@ -40,6 +40,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
                 .Concat(ImageVolumeDiagnosis.Of(state))
                 .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(MemoryDiagnosis.Of(state, facts.Node.NodeId))
+                .Concat(CrashLoopDiagnosis.Of(state, context.Time.GetUtcNow()))
                 .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))
             : [];
         var ofNodes = context.Manager is { Store.Current: var current } manager

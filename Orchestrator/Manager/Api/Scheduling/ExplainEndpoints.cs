@@ -14,6 +14,7 @@ using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
@@ -26,6 +27,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
         routes.MapGet("/swarmnet/v1/explain/tasks/{id}", ExplainTaskAsync).Requires(Verb.Read, "task");
         routes.MapGet("/swarmnet/v1/explain/nodes/{id}", ExplainNodeAsync).Requires(Verb.Read, "node");
         routes.MapPost("/swarmnet/v1/explain/services", PlanServiceAsync).OnlyReads().Requires(Verb.Plan, "service");
+        new FailureEndpoints(context).Map(routes);
     }
 
     private DateTimeOffset Now => context.Time.GetUtcNow();
@@ -45,10 +47,25 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var explanation = ExplainMapper.Write(
             state, service, waiting, new Explainer(state, Now, usage).Explain(revision),
             FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
+        if (revision.Spec.Template.HasMounts()
+            && (explanation.Next.Fitting > 0 || (waiting is null && HasTaskOnLiveNode(state, service))))
+            OmitVolumeAdvice(explanation.Next);
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
         explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];
         explanation.Autoscaling = await AutoscalingExplanation.ReadAsync(manager, state, service, http.RequestAborted);
         await Respond.JsonAsync(http, explanation, WireJson.Default.ServiceExplanationDto);
+    }
+
+    private static bool HasTaskOnLiveNode(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
+        task => task is { Desired: <= TaskState.Complete, NodeId: { } id } && state.Node(id) is { IsDown: false });
+
+    /// <summary>While tasks can reach their data, moving or resetting a volume solves nothing.</summary>
+    private static void OmitVolumeAdvice(PlacementDecisionDto next)
+    {
+        foreach (var node in next.Refusals.Where(one => one.Filter == "volumes").SelectMany(one => one.Shown))
+            node.Remedy = "nothing is needed: tasks run on the node that has their data";
+        if (next.Reason is not null)
+            next.Reason = $"no suitable node ({string.Join("; ", next.Refusals.Select(one => one.Summary))})";
     }
 
     private static ServiceTask[] UnreadyTasks(StateSnapshot state, Service service) =>

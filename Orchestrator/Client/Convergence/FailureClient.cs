@@ -1,0 +1,35 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>API calls for the causes of failures. A refusal does not change the outcome of the command.</summary>
+internal static class FailureClient
+{
+    /// <returns>nothing from an older manager</returns>
+    public static async Task<IReadOnlyList<TaskFailureDto>> ListFailuresAsync(
+        this ApiClient api, IEnumerable<string> services, CancellationToken ct)
+    {
+        try
+        {
+            var path = ApiQuery.With("/swarmnet/v1/failures", ("services", string.Join(',', services)));
+            return (await api.GetAsync(path, () => FailureJson.Wire.FailuresDto, ct)).Tasks;
+        }
+        catch (CliException e) when (!e.IsTransient)
+        {
+            return [];
+        }
+    }
+
+    public static async Task<LastOutputDto> GetLastOutputAsync(this ApiClient api, string task, CancellationToken ct)
+    {
+        try
+        {
+            var path = ApiQuery.Path("swarmnet/v1/tasks", task, "/last-output");
+            return await api.GetAsync(path, () => FailureJson.Wire.LastOutputDto, ct);
+        }
+        catch (CliException e) when (!e.IsTransient)
+        {
+            return new LastOutputDto { Problem = e.Status == 404 ? null : e.Message };
+        }
+    }
+}

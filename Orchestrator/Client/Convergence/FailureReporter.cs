@@ -1,0 +1,48 @@
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>Prints the cause of each failure as soon as a wait observes it, and a repeated cause only once.</summary>
+internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
+{
+    /// <summary>Keeps the URL short.</summary>
+    private const int MaxServices = 50;
+
+    /// <summary>For a crash loop whose output differs each time. The failure that ends the wait is exempt.</summary>
+    private const int MaxReportsPerService = 3;
+
+    private readonly HashSet<TaskFailureDto> _read = [];
+    private readonly HashSet<string> _causes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
+
+    public async Task ReportAsync(IEnumerable<ObservedService> services, CancellationToken ct)
+    {
+        var suspects = services.Where(MayBeFailing).OrderByDescending(service => service.IsOver)
+            .ThenByDescending(service => service.Seen.Tasks.Any(HasEnded)).Take(MaxServices).ToList();
+        if (suspects.Count == 0)
+            return;
+        var failures = await run.Api.ListFailuresAsync(suspects.Select(service => service.Seen.Name), ct);
+        var unread = failures.Where(failure => !_read.Contains(failure)
+            && (suspects[0].IsOver || _counts.GetValueOrDefault(failure.Service) < MaxReportsPerService));
+        foreach (var report in await FailureReport.ReadAsync(run.Api, unread, ct))
+        {
+            _read.Add(report.Failure);
+            if (!_causes.Add(CauseOf(report)))
+                continue;
+            _counts[report.Failure.Service] = _counts.GetValueOrDefault(report.Failure.Service) + 1;
+            printer?.Erase();
+            report.WriteTo(run.Error);
+            await run.Error.FlushAsync(ct);
+        }
+    }
+
+    /// <summary>A deployment without problems makes no additional requests.</summary>
+    private static bool MayBeFailing(ObservedService service) => service.IsOver
+        || (service.Verdict.Kind == VerdictKind.Waiting
+            && (service.Seen.IsHeld || service.Seen.UpdateState == "rollback_started"
+                || service.Seen.Tasks.Any(task => task.Reason.Length > 0 || HasEnded(task))));
+
+    private static bool HasEnded(ObservedTask task) => task.State is "failed" or "rejected" or "complete";
+
+    /// <summary>Digits in the output are ignored: timestamps and process ids differ in every attempt.</summary>
+    private static string CauseOf(FailureReport report) => $"{report.Failure.Service}\n{report.Failure.Err}\n"
+        + string.Concat(report.Output.Lines.SelectMany(line => line).Where(c => !char.IsAsciiDigit(c)));
+}

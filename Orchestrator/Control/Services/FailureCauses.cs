@@ -1,0 +1,98 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Selects the tasks that show why services do not converge. Pure.</summary>
+internal static class FailureCauses
+{
+    private const string NotReady = "not ready: ";
+
+    /// <summary>The latest failure of each service, and of each service that one of them waits for.</summary>
+    public static IEnumerable<ServiceTask> Of(StateSnapshot state, IEnumerable<Service> services, DateTimeOffset now)
+    {
+        var (pending, seen) = (new Queue<Service>(services), new HashSet<ServiceId>());
+        while (pending.TryDequeue(out var service))
+        {
+            if (!seen.Add(service.Id))
+                continue;
+            var failures = Unresolved(state, service, now).Concat(OfUpdateOrRun(state, service));
+            if (failures.MaxBy(task => task.Meta.UpdatedAt) is { } latest)
+                yield return latest;
+            foreach (var other in Awaited(state, service))
+                pending.Enqueue(other);
+        }
+    }
+
+    /// <summary>The task continues, but a probe fails or one of its containers is being restarted.</summary>
+    public static bool IsDegraded(ServiceTask task)
+    {
+        if (task is not { Desired: <= TaskState.Complete, Status.State: TaskState.Starting or TaskState.Running })
+            return false;
+        // Agents of all versions report this only in the error, which they also set during a normal start or stop.
+        var error = task.Status.Error;
+        if (StartsWith($"{NotReady}waiting ") || StartsWith($"{NotReady}starting again")
+            || (ContainerOf(task) is { } name && error == $"{NotReady}sidecar {name} is starting"))
+            return false;
+        return StartsWith(NotReady) || StartsWith("restarting: ") || StartsWith("sidecar ");
+
+        bool StartsWith(string prefix) => error.StartsWith(prefix, StringComparison.Ordinal);
+    }
+
+    /// <returns>the init container or sidecar that the task's error is about; null for the main container</returns>
+    public static string? ContainerOf(ServiceTask task)
+    {
+        var error = task.Status.Error;
+        if (error.StartsWith(NotReady, StringComparison.Ordinal))
+            error = error[NotReady.Length..];
+        var name = error.Split([' ', ':'], 4) switch
+        {
+            ["sidecar", var sidecar, ..] => sidecar,
+            ["init", "container", var init, ..] => init,
+            _ => null,
+        };
+        return task.Status.Containers.FirstOrDefault(container => container.Name == name)?.Name;
+    }
+
+    /// <summary>Failures of the current template in slots that have not recovered.</summary>
+    private static IEnumerable<ServiceTask> Unresolved(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        var upToDate = new UpToDate(state, service);
+        foreach (var task in state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete))
+        {
+            var cause = IsDegraded(task) || HasFailed(state, task) ? task : FailingSlot.Of(state, task, now)?.Failed;
+            // An exit with code 0 is not counted as a failure of the slot, although the task is restarted.
+            if (cause is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
+                cause = state.Task(restart.Replaces);
+            if (cause is not null && (cause == task || HasFailed(state, cause)) && upToDate.Is(cause)
+                && cause.Run == (service.Job?.Newest?.Number ?? 0))
+                yield return cause;
+        }
+    }
+
+    /// <summary>These tasks may have no replacement, or one of another revision.</summary>
+    private static IEnumerable<ServiceTask> OfUpdateOrRun(StateSnapshot state, Service service)
+    {
+        var failed = state.TasksOf(service.Id).Values.Where(task => HasFailed(state, task));
+        if (service.Job?.Newest is { Outcome: JobOutcome.Failed } run)
+            return failed.Where(task => task.Run == run.Number);
+        if (service.UpdateStatus is not { State: not UpdateState.Completed } update)
+            return [];
+        // Only an automatic rollback leaves no previous revision.
+        if (update.State is UpdateState.RollbackStarted or UpdateState.RollbackCompleted)
+            return failed.Where(task => service.PreviousRevision is null && task.Revision == update.From);
+        return failed.Where(
+            task => task.Revision == service.TemplateRevision && task.Meta.CreatedAt >= update.StartedAt);
+    }
+
+    private static bool HasFailed(StateSnapshot state, ServiceTask task) =>
+        task.Status.State is TaskState.Failed or TaskState.Rejected
+        || (task.Status.State == TaskState.Complete
+            && Restarts.Next(task, Restarts.PolicyFor(state, task)) is not null);
+
+    private static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
+        StartGate.ReasonToWait(state, service) is null
+            ? UpdateGate.Awaited(state, service)
+            : ServiceOptions.DependsOn.Of(service.Spec)
+                .Select(after => state.In(service.Namespace).ServiceMeant(after.Service)).OfType<Service>();
+}

@@ -1,0 +1,13 @@
+using System.Text.RegularExpressions;
+
+namespace Orchestrator.Core.Primitives;
+
+/// <summary>Makes a task's output safe to quote: it cannot control a terminal or start a line of its own.</summary>
+public static partial class InertText
+{
+    public static string Of(string text) => Controls().Replace(text.ReplaceLineEndings(" ").Replace('\t', ' '), "");
+
+    /// <summary>CSI and OSC sequences, control characters, and format characters such as bidi overrides.</summary>
+    [GeneratedRegex(@"\e\[[0-?]*[ -/]*[@-~]|\e\][^\a\e]*(?:\a|\e\\)|[\p{Cc}\p{Cf}]")]
+    private static partial Regex Controls();
+}

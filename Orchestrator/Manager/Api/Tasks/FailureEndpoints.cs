@@ -1,0 +1,50 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Logs;
+
+namespace Orchestrator.Manager.Api.Tasks;
+
+/// <summary>Why tasks fail. The output has its own route: it needs another permission, and a node's response.</summary>
+internal sealed class FailureEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/failures", ListAsync).Requires(Verb.Read, "task");
+        routes.MapGet("/swarmnet/v1/tasks/{id}/last-output", LastOutputAsync).Requires(Verb.Read, "log");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        var services = http.Argument("services").Split(',').Select(state.ServiceMeant).OfType<Service>();
+        var tasks = FailureCauses.Of(state, services, context.Time.GetUtcNow()).Select(task => Write(state, task));
+        return Respond.JsonAsync(http, new FailuresDto { Tasks = [.. tasks] }, FailureJson.Wire.FailuresDto);
+    }
+
+    private async Task LastOutputAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var task = Lookups.Task(manager.State, http.RouteText("id"));
+        var output = await LastOutput.ReadAsync(manager, task, http.RequestAborted);
+        await Respond.JsonAsync(http, output, FailureJson.Wire.LastOutputDto);
+    }
+
+    private static TaskFailureDto Write(StateSnapshot state, ServiceTask task) => new()
+    {
+        TaskId = task.Id.Value,
+        Service = state.SpecOf(task).Name,
+        Name = state.NameOf(task),
+        Node = task.NodeId is { } id && state.Node(id) is { } node ? RefusalDetails.NameOf(node) : null,
+        Err = task.Status.State == TaskState.Complete
+            ? "exited with code 0, but the restart policy expects it to keep running"
+            : Wire.OrNull(task.Status.Error) ?? task.Status.State.Word(),
+    };
+}
