@@ -157,6 +157,7 @@ public static class Formats
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
         { HasAutomaticOrder: true } => DataSafety,
+        _ when spec.Template.HasUploads() => DataSafety,
         _ when PodFeatures.FirstOf(spec.Template) is not null => Pods,
         { Namespace.Length: > 0 } => Teams,
         { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Teams,
