@@ -1,6 +1,6 @@
 using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 using Orchestrator.Manager.Sessions.Networks;
@@ -222,9 +222,9 @@ internal static class AssignmentDiff
             ],
             Granted = task.Grant?.Generic ?? [],
             Shared = task.Grant?.Shared ?? [],
-            RegistryAuth = IsPrepared(task) || service is not { RegistryAuth.Length: > 0 }
+            RegistryAuth = IsPrepared(task) || service is null
                 ? ""
-                : RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth),
+                : PullCredentials.For(state, service, spec.Template.AllImages()),
             Pull = service is null ? PullPolicy.Always : ServiceOptions.Pull.Of(service.Spec),
             Networks = AssignedNetworks.Of(task, spec, state),
             NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network

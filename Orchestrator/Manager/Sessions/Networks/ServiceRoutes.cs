@@ -40,14 +40,15 @@ internal sealed record ServiceRoutes
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var told = service is null ? null : RowOf(state, service);
         var hasDomain = told?.Http is { Routes.IsEmpty: false };
-        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, service);
+        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, service)
+            || WorkloadPorts.MayHaveClients(state, service);
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
         foreach (var task in state.TasksOf(id).Values)
         {
             if (RowOf(state, task, service, isLastResort) is not { } row)
                 continue;
-            tasks.Add(row);
+            tasks.Add(SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
             isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
                 || (service is null && GatewayOptions.Domains.IsSet(state.SpecOf(task)));
@@ -89,7 +90,7 @@ internal sealed record ServiceRoutes
                 Name = state.NameOf(task),
                 Namespace = state.SpecOf(task).Namespace,
                 Node = node.Number,
-                Addresses = DefaultRouteFirst(state, task),
+                Addresses = WorkloadPorts.Reachable(state, task, service, DefaultRouteFirst(state, task)),
                 Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
                 Subdomain = IdentityOptions.Subdomain.Of(state.SpecOf(task)),
                 IsWanted = IsWanted(task),
@@ -103,7 +104,7 @@ internal sealed record ServiceRoutes
                 IsTakingOver = isLastResort && IsTakingOver(task),
                 Ports = service is null || service.TemplateRevision == task.Revision
                     ? []
-                    : OtherPorts(state.SpecOf(task).Endpoint?.Ports ?? [], service.IngressPorts),
+                    : OtherPorts(WorkloadPorts.Of(state, task, service), service.IngressPorts),
             }
             : null;
 
