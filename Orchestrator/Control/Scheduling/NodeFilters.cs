@@ -291,6 +291,8 @@ internal static class NodeFilters
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
         : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"
         : !Can(AgentAbilities.ServiceNames, group, candidate) ? "service names"
+        : group.Request.Needs.HasFlag(AgentAbilities.ServiceNames) && !Can(AgentAbilities.DataSafety, group, candidate)
+            ? "service names for single replicas"
         : !Can(AgentAbilities.SecretDrivers, group, candidate) ? "secrets with a driver"
         : !Can(Uploads.Ability, group, candidate) && group.Request.Spec.Template.HasUploads() ? Uploads.Feature
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
