@@ -64,13 +64,13 @@ public sealed class UploadedPathTests
         Assert.That(App.Revision, Is.EqualTo(1));
     }
 
-    [TestCase("./conf:/c:ro")]
-    [TestCase("./conf:/c")]
-    public async Task A_changed_folder_is_a_new_revision(string volumes)
+    [TestCase("./conf:/c:ro ./x:/x")]
+    [TestCase("./conf:/c ./x:/x")]
+    public async Task Changed_files_arrive_in_one_revision(string volumes)
     {
-        await DeployAsync(volumes, "conf/a=1 conf/b=1");
-        await DeployAsync(volumes, "conf/a=2");
-        Assert.That((App.Revision, Files), Is.EqualTo((2, "/c/a=2")));
+        await DeployAsync(volumes, "conf/a=1 conf/b=1 x=1");
+        await DeployAsync(volumes, "conf/a=2 x=2");
+        Assert.That((App.Revision, Files), Is.EqualTo((2, "/c/a=2 /x=2")));
     }
 
     [Test]
