@@ -34,10 +34,12 @@ internal sealed class Blog(Site site) : IDisposable
 
     public WriteLedger Ledger { get; } = new();
 
-    public async Task InstallAsync()
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(8);
+
+    public async Task InstallAsync(string deploy = Deploy, int host = Site.ProjectHost)
     {
         await File.WriteAllTextAsync($"{site.Lab.ProjectOf(Site.ProjectHost)}/install.php", Installer);
-        await site.EnsureAsync(Deploy);
+        await site.EnsureAsync(deploy, host);
         var password = await site.ReadAsync("swarmnet exec -i blog_wordpress php8.4 <install.php");
         var authority = string.Join('\n', await site.ReadAsync("swarmnet certificate ca"));
         _clients = [.. Site.Hosts.Select(host => CreateClient(host, authority, password[0]))];
@@ -50,6 +52,16 @@ internal sealed class Blog(Site site) : IDisposable
         using var response = await _clients[number % _clients.Length].PostAsync(Media, file);
         if (response.StatusCode != HttpStatusCode.Created)
             throw new HttpRequestException($"{response.StatusCode} {response.Headers.Location}");
+    }
+
+    public async Task DeleteAsync(int number)
+    {
+        var rows = await _clients[0].GetStringAsync($"{Media},id&orderby=id&order=asc&per_page={PageSize}");
+        foreach (var row in JsonNode.Parse(rows)!.AsArray().Where(row => NumberOf(row) == number))
+        {
+            using var response = await _clients[0].DeleteAsync($"/?rest_route=/wp/v2/media/{row!["id"]}&force=true");
+            response.EnsureSuccessStatusCode();
+        }
     }
 
     public async Task VerifyAsync()
@@ -74,6 +86,8 @@ internal sealed class Blog(Site site) : IDisposable
             client.Dispose();
     }
 
+    private static int NumberOf(JsonNode? row) => int.Parse(((string)row!["slug"]!).Split('-')[0][1..], null);
+
     private async Task<List<int>> ReadRowsAsync()
     {
         var rows = new List<int>();
@@ -81,7 +95,7 @@ internal sealed class Blog(Site site) : IDisposable
         {
             var query = $"{Media}&orderby=id&order=asc&per_page={PageSize}&offset={rows.Count}";
             var page = JsonNode.Parse(await _clients[0].GetStringAsync(query))!.AsArray();
-            rows.AddRange(page.Select(row => int.Parse(((string)row!["slug"]!).Split('-')[0][1..], null)));
+            rows.AddRange(page.Select(NumberOf));
             if (page.Count < PageSize)
                 return rows;
         }
@@ -113,7 +127,7 @@ internal sealed class Blog(Site site) : IDisposable
         })
         {
             BaseAddress = new Uri("https://blog.test"),
-            Timeout = TimeSpan.FromSeconds(8),
+            Timeout = Timeout,
             DefaultRequestHeaders = { Authorization = new("Basic", credentials) },
         };
     }

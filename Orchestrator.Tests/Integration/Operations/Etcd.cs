@@ -21,6 +21,9 @@ internal sealed class Etcd(Site site) : IDisposable
     public Task WriteAsync(int number) =>
         PostAsync(Site.Hosts[number % Site.Hosts.Length], "put", $$"""{"key":"{{number:D8}}"}""");
 
+    public async Task DeleteAsync(int number) =>
+        await PostAsync((await HostsAsync())[0], "deleterange", $$"""{"key":"{{number:D8}}"}""");
+
     public async Task<int[]> HostsAsync(int manager = Site.ProjectHost)
     {
         var nodes = await site.ReadAsync(

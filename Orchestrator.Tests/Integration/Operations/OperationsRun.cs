@@ -25,6 +25,7 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
                 await PlayAsync(round);
             site.Transcript.Add("--- restoring the remaining backups");
             await _backups.VerifyAllAsync();
+            await RequireLossesFoundAsync();
         }
         finally
         {
@@ -95,6 +96,39 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
             services => !services.Any(service => Regex.IsMatch(service, "updating|rollback_started")));
         await site.WaitAsync("swarmnet service ls --format '{{.Name}} {{.Replicas}}'",
             services => services.All(service => Regex.IsMatch(service, @" (\d)/\1")));
+    }
+
+    /// <summary>Destroys acknowledged writes, to show that the checks would have noticed a loss.</summary>
+    private async Task RequireLossesFoundAsync()
+    {
+        site.Transcript.Add("--- losing writes on purpose");
+        var key = etcd.Ledger.Required.Min();
+        await etcd.DeleteAsync(key);
+        await RequireFailureAsync(etcd.VerifyAsync, $"an etcd member lacks: {key}");
+
+        var upload = blog.Ledger.Required.Min();
+        File.Delete($"{site.Lab.ProjectOf(Site.ProjectHost)}/uploads/w{upload}.txt");
+        await RequireFailureAsync(blog.VerifyAsync, $"WordPress does not serve: {upload}");
+        await blog.DeleteAsync(upload);
+        await RequireFailureAsync(blog.VerifyAsync, $"MariaDB lacks: {upload}");
+
+        // A restore that reports success and changes nothing.
+        blog.Ledger.EndRestore(new SavedWrites("", [], LastSent: 0), blog.Ledger.Acknowledged);
+        await RequireFailureAsync(blog.VerifyAsync, "newer than the restored backup");
+    }
+
+    private async Task RequireFailureAsync(Func<Task> verify, string expected)
+    {
+        try
+        {
+            await verify();
+        }
+        catch (AssertionException failure) when (failure.Message.Contains(expected, StringComparison.Ordinal))
+        {
+            site.Transcript.Add($"noticed {failure.Message}");
+            return;
+        }
+        throw new AssertionException($"no check reported: {expected}");
     }
 
     private async Task VerifyAsync()
