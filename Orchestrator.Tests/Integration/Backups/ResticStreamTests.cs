@@ -83,6 +83,24 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     }
 
     [Test]
+    public async Task No_snapshot_is_saved_of_data_that_was_emptied_in_place()
+    {
+        await MustAsync(Prepare);
+        var folder = Directory.CreateDirectory($"{DataOf("data")}/base").FullName;
+        for (var table = 0; table < 10; table++)
+            await File.WriteAllTextAsync($"{folder}/{table}", "");
+        var allNew = _request with { HadDataAt = DateTimeOffset.UnixEpoch };
+        Assert.That((await RunAsync(BackUpStream, _request with { MinDumpBytes = 101 }, Dump())).IsEmptied);
+        Assert.That((await RunAsync(BackUpStream, allNew, Dump())).IsEmptied);
+        Assert.That((await RunAsync(Precopy, allNew)).IsEmptied);
+        Assert.That(SnapshotIds(), Is.Empty);
+        var saved = await MustAsync(BackUpStream, _request with { MinDumpBytes = 100, HadDataAt = DateTimeOffset.MaxValue }, Dump());
+        await MustAsync(Prune, _request with { Forget = [saved.Snapshot] });
+
+        ResticExchange Dump() => new(this, TimeProvider.System) { Input = async (write, ct) => await write(new byte[100], ct) };
+    }
+
+    [Test]
     public async Task A_failed_dump_and_a_wrong_password_change_nothing()
     {
         await MustAsync(Prepare);

@@ -36,6 +36,9 @@ internal sealed class BackupRig
     /// <summary>Called after every transaction of a run.</summary>
     public Action Observe { get; set; } = () => { };
 
+    /// <summary>Of the oldest file of each volume.</summary>
+    public DateTimeOffset FilesCreatedAt { get; set; }
+
     public BackupRun[] Runs => [.. State.All(StoredKinds.BackupRuns).Values];
 
     public Volume[] Active => [.. State.Volumes.Values.Where(copy => copy.IsActive)];
@@ -146,15 +149,20 @@ internal sealed class BackupRig
             case ResticOperation.List or ResticOperation.Prepare:
                 return new() { Snapshots = [.. own.Select(one => one.Snapshot).Where(one => one.Id.StartsWith(request.Snapshot, StringComparison.Ordinal))] };
             case ResticOperation.BackUpStopped or ResticOperation.BackUpLive or ResticOperation.BackUpStream:
+                var data = _data.GetValueOrDefault(plan.Copy.Id, "empty");
+                if (data.Length < request.MinDumpBytes || FilesCreatedAt > request.HadDataAt)
+                    return new() { Error = "emptied", IsEmptied = true };
                 var snapshot = new ResticSnapshot { Id = $"{++_saved:x8}".PadRight(64, 'f'), Time = Now, Tags = request.Tags };
                 if (_data.GetValueOrDefault(plan.Copy.Id) == NoFiles)
                     snapshot = snapshot with { Tags = snapshot.Tags.Add("empty") };
-                Snapshots.Add(new(location, request.Host, snapshot, _data.GetValueOrDefault(plan.Copy.Id, "empty")));
-                return new() { Snapshot = snapshot.Id[..8] };
+                Snapshots.Add(new(location, request.Host, snapshot, data));
+                return new() { Snapshot = snapshot.Id[..8], Bytes = data == NoFiles ? 0 : data.Length };
+            case ResticOperation.Precopy when FilesCreatedAt > request.HadDataAt:
+                return new() { Error = "emptied", IsEmptied = true };
             case ResticOperation.RestoreFiles or ResticOperation.RestoreStream:
                 Cluster.AddToEngine(plan.Copy.NodeId.Value, plan.Copy.EngineName, plan.Copy.Id);
                 _data[plan.Copy.Id] = own.Single(one => one.Snapshot.Id == request.Snapshot).Data;
-                return new();
+                return new() { Bytes = _data[plan.Copy.Id].Length };
             case ResticOperation.Prune:
                 var expired = request.Retention.KeepsAll ? own.Where(one => request.Forget.Contains(one.Snapshot.Id)) : own.SkipLast(request.Retention.Last);
                 Snapshots.RemoveAll(expired.Contains);

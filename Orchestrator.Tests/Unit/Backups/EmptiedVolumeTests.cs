@@ -51,6 +51,42 @@ internal sealed class EmptiedVolumeTests
         Assert.That(rig.Data, Is.EqualTo("more nothing"));
     }
 
+    [TestCase(BackupConsistency.Command, false)]
+    [TestCase(BackupConsistency.Command, true)]
+    [TestCase(BackupConsistency.Stop, true)]
+    [TestCase(BackupConsistency.Live, true)]
+    public void A_database_that_was_initialized_again_does_not_displace_its_backup(BackupConsistency consistency, bool hasNewFiles)
+    {
+        var rig = new BackupRig("data");
+        rig.SetPolicy("data", keepLast: 1, consistency: consistency);
+        rig.Write("schema+orders");
+        rig.BackUp("data");
+        if (hasNewFiles)
+            rig.FilesCreatedAt = rig.Cluster.Plane.Now;
+        else
+            rig.Write("new");
+        Assert.That(rig.BackUp("data"), Has.Property("Error").Empty.And.Property("Warning").Contains("--accept data"));
+        rig.Write("schema+later-orders");
+        Assert.That(rig.BackUp("data").Warning, Does.Contain("--accept data"));
+        Assert.That(rig.Restore("data").Warning, Does.Contain("--snapshot"));
+        Assert.That(rig.Data, Is.EqualTo("schema+orders"));
+        Assert.That(rig.BackUp("data").Warning, Is.Empty);
+    }
+
+    [Test]
+    public void An_accepted_small_dump_becomes_the_measure_for_later_ones([Values] bool wasWarned)
+    {
+        var rig = new BackupRig("data");
+        rig.SetPolicy("data", keepLast: 1, consistency: BackupConsistency.Command);
+        rig.Write("schema+orders");
+        rig.BackUp("data");
+        rig.Write("new");
+        if (wasWarned)
+            rig.BackUp("data");
+        rig.BackUp("data", accepts: true);
+        Assert.That((rig.BackUp("data").Warning, rig.Saved("data")), Is.EqualTo(("", "new")));
+    }
+
     private static BackupRig Saved(int keepLast, params string[] volumes)
     {
         var rig = new BackupRig(volumes);

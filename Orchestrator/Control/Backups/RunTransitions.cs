@@ -99,6 +99,12 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     /// <param name="listings">of <see cref="StepPlan"/></param>
     public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
+        if (result.IsEmptied && ActiveOf(run) is [var emptied] && IsHeldBy(emptied, run))
+        {
+            // The backup begins again, as that of a replaced volume.
+            _draft.Put(emptied with { Origin = run.Id });
+            return Enter(BackupPhase.Preparing, [(run with { Warning = "" }).Warned(result.Error)]);
+        }
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
         if (result.Error.Length > 0)
             return AfterError(next, result.Error);

@@ -83,6 +83,8 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         };
         if (operation == ResticOperation.BackUpStopped)
             request = request with { RereadSince = run.PrecopiedAt, StallLimit = StallLimitWhileStopped };
+        else if (!run.IsRestore && copy is not null)
+            request = EmptiedData.WithCheck(request, _catalog, run, copy);
         var call = new StepCall(run.Settings.Repository, request);
         yield return call;
         Result = call.Result;

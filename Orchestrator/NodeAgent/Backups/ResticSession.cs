@@ -73,7 +73,7 @@ internal sealed class ResticSession(
         catch (Exception e) when (e is ResticException or RuntimeException or IOException
             or UnauthorizedAccessException)
         {
-            return new ResticResult { Error = e.Message };
+            return new ResticResult { Error = e.Message, IsEmptied = e is ResticException { IsEmptied: true } };
         }
     }
 
@@ -100,6 +100,7 @@ internal sealed class ResticSession(
         if (request.Operation == ResticOperation.BackUpStopped
             && await Volumes.FindVolumeUserAsync(request.Volume!, ct) is { } user)
             throw new ResticException($"container {user} is using the volume: stop it, or use --consistency live");
+        await RequireOldFilesAsync(ct);
         return await Volumes.LocateVolumeAsync(request.Volume!, ct)
             ?? throw new ResticException(
                 $"the volume is missing: see swarmnet volume ls{Namespaces.Flag(request.Access.Namespace)}");
@@ -107,8 +108,32 @@ internal sealed class ResticSession(
 
     private async Task WriteInputAsync(Stream target, CancellationToken ct)
     {
+        var bytes = 0L;
         while (await _input.Reader.ReadAsync(ct) is { IsEnd: false } frame)
+        {
             await target.WriteAsync(frame.Data, ct);
+            bytes += frame.Data.Length;
+        }
+        if (bytes < request.MinDumpBytes)
+            throw new ResticException("the dump is less than half as large as the last one") { IsEmptied = true };
+        await RequireOldFilesAsync(ct);
+    }
+
+    private async Task RequireOldFilesAsync(CancellationToken ct)
+    {
+        if (request.HadDataAt is not { } since || volumes is null)
+            return;
+        try
+        {
+            if (await volumes.LocateVolumeAsync(request.Volume!, ct) is not { } directory
+                || !await Task.Run(() => VolumeFiles.WasRecreated(directory, since, ct), ct).WaitAsync(ct))
+                return;
+        }
+        catch (Exception e) when (e is RuntimeException or IOException or UnauthorizedAccessException)
+        {
+            return; // a dump needs no access to the files, and other backups report the error themselves
+        }
+        throw new ResticException("all files were deleted and created again") { IsEmptied = true };
     }
 
     private async Task SendOutputAsync(Stream source, CancellationToken ct)

@@ -4,4 +4,7 @@ namespace Orchestrator.NodeAgent.Backups.Restic;
 internal sealed class ResticException(string message) : Exception(message)
 {
     public bool IsLocked { get; init; }
+
+    /// <inheritdoc cref="ResticResult.IsEmptied"/>
+    public bool IsEmptied { get; init; }
 }

@@ -9,6 +9,9 @@ internal static class VolumeFiles
     private const long Now = (1 << 30) - 1;
     private const long Unchanged = (1 << 30) - 2;
 
+    /// <summary>A program with fewer files may replace all of them in normal operation, as Redis does.</summary>
+    private const int MinRecreatedFiles = 10;
+
     /// <summary>Covers file systems with coarse timestamps.</summary>
     private static readonly TimeSpan ClockMargin = TimeSpan.FromSeconds(2);
 
@@ -53,6 +56,36 @@ internal static class VolumeFiles
         return new FileSystemEnumerable<bool>(
             directory, (ref entry) => !entry.IsDirectory || entry.Attributes.HasFlag(FileAttributes.ReparsePoint),
             options).Contains(true);
+    }
+
+    /// <summary>
+    /// All files, and a directory, were created after that time. A spool replaces its files but keeps its directories.
+    /// False on a file system without creation times.
+    /// </summary>
+    public static bool WasRecreated(string directory, DateTimeOffset since, CancellationToken ct)
+    {
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        var entries = new FileSystemEnumerable<(string, bool)>(
+            directory, (ref entry) => (entry.ToFullPath(), entry.IsDirectory), options);
+        var (files, hasNewDirectory) = (0, false);
+        foreach (var (path, isDirectory) in entries)
+        {
+            ct.ThrowIfCancellationRequested();
+            if (LibC.statx(LibC.AT_FDCWD, path, LibC.AT_SYMLINK_NOFOLLOW, LibC.STATX_BTIME, out var status) < 0)
+                continue;
+            var created = (status.Created.Seconds * 1000) + (status.Created.Nanoseconds / 1_000_000);
+            var isNew = (status.Mask & LibC.STATX_BTIME) != 0 && created > since.ToUnixTimeMilliseconds();
+            if (isDirectory)
+                hasNewDirectory |= isNew;
+            else if (isNew)
+                files++;
+            else
+                return false;
+        }
+        return hasNewDirectory && files >= MinRecreatedFiles;
     }
 
     /// <summary>Replaces an empty directory atomically and durably, so a directory with entries is complete.</summary>
