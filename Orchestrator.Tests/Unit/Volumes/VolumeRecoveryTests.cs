@@ -115,7 +115,7 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
-    public void A_first_placement_waits_until_all_nodes_have_reported_or_are_down([Values("bca", "abc")] string order)
+    public void A_first_placement_waits_until_all_nodes_have_reported_or_are_removed([Values("bca", "abc")] string order)
     {
         var original = Current;
         Restore(_emptyBackup);
@@ -123,10 +123,31 @@ public sealed class VolumeRecoveryTests
         _db = _cluster.Create("db", Named("data"));
         var other = _cluster.Create("other", Named("new"));
         Assert.That(_cluster.Copies, Is.Empty);
-        _cluster.Set(NodeState.Down, "d");
+        _cluster.Plane.Apply(Change.Delete(State.Nodes["d"]));
         Connect(order);
         Assert.That(_cluster.NodesOf(other), Is.Not.Empty);
         AssertRunsOn(original);
+    }
+
+    [Test]
+    public void A_volume_that_the_backup_lacks_does_not_start_empty_while_its_node_is_down()
+    {
+        var original = Current;
+        RestoreWithoutNodeA(_emptyBackup);
+        _db = _cluster.Create("db", Named("data"));
+        Assert.That(_cluster.Copies, Is.Empty);
+        Assert.That(_cluster.ReasonOf(_db), Does.Contain("swarmnet node rm a"));
+        Assert.That(_cluster.NodesOf(_cluster.Create("cache", Named("cache"), change: OptedOut)), Is.Not.Empty);
+        Connect("a");
+        AssertRunsOn(original);
+    }
+
+    [Test]
+    public void A_reset_after_the_restore_does_not_wait_for_a_node_that_is_down()
+    {
+        RestoreWithoutNodeA(_backup);
+        _cluster.Write("data", writes => writes.Reset());
+        Assert.That(_cluster.NodesOf(_db), Is.Not.Empty);
     }
 
     [Test]
@@ -250,6 +271,13 @@ public sealed class VolumeRecoveryTests
     {
         _cluster.Plane.Store.ReadSnapshot(State.Index, backup.WrittenMemory)();
         _cluster.Plane.ChangeLeader();
+    }
+
+    private void RestoreWithoutNodeA(ArrayBufferWriter<byte> backup)
+    {
+        Restore(backup);
+        _cluster.Plane.ChangeNode("a", PendingReports.Awaited);
+        _cluster.Set(NodeState.Down, "a");
     }
 
     private void Connect(string nodes)

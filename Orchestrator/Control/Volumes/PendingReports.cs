@@ -4,16 +4,21 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// After a cluster restore, a node may have a volume that the state lacks. A new, empty copy would outrank it, so
-/// none is created until every node has reported or is down. Pure; one instance for each decision.
+/// none is created until every node has reported or is removed. Pure; one instance for each decision.
 /// </summary>
 internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>Without the former node ids of hosts that have reported under a new one.</summary>
-    private string[] Hosts => field ??=
+    private Node[] Unreported => field ??=
     [
-        .. state.Nodes.Values.Where(IsAwaited).Select(node => node.Description.Hostname).Where(host =>
-            !state.Nodes.Values.Any(other => other.IsReady && !IsAwaited(other) && other.Description.Hostname == host))
-            .Take(1),
+        .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
+            .OrderBy(node => node.IsDown).ThenByDescending(node => node.Meta.Version),
+    ];
+
+    private HashSet<string> ReportedHosts => field ??=
+    [
+        .. state.Nodes.Values.Where(node => node.IsReady && !LacksReport(node))
+            .Select(node => node.Description.Hostname),
     ];
 
     /// <summary>Names with a reported copy that <see cref="VolumeRecovery"/> is about to record.</summary>
@@ -38,14 +43,29 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         },
     };
 
+    /// <param name="failsOver">the task may start without the data of a node that is down</param>
     /// <returns>null if the name has a current copy, or may get its first one</returns>
-    public string? ReasonToWait(string name)
+    public string? ReasonToWait(string name, bool failsOver)
     {
-        if (state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive))
+        var copies = state.Volumes.StartingWith($"{name}/").Select(row => row.Value).ToList();
+        if (copies.Exists(copy => copy.IsActive))
             return null;
-        if (Hosts is [var host])
-            return $"volume {EngineNames.Plain(name)} may be on node {host}, so that node must connect to the "
-                + "restored cluster or be marked down";
+        if (Unreported is [var node, ..])
+        {
+            var host = node.Description.Hostname;
+            var reason = $"volume {EngineNames.Plain(name)} may be on node {host}, which has not connected since the "
+                + "cluster was restored";
+            if (!node.IsDown)
+                return reason;
+            if (!failsOver && !copies.Exists(copy => WasResetWithout(node, copy)))
+                return $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}";
+        }
         return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.Plain(name)} is being added" : null;
     }
+
+    private static bool LacksReport(Node node) => node.Description.Volumes is { IsFromBackup: true };
+
+    /// <summary>A user has asked for an empty volume after the restore, when the node was already down.</summary>
+    private static bool WasResetWithout(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
+        && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
 }

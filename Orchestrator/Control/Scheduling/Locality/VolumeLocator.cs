@@ -104,9 +104,12 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
                 if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(copy))
                     return new([new(copy.Name, []) { Hold = VolumeHolds.TextOf(copy) }], []);
         foreach (var mount in mounts)
-            if (VolumeMounts.IsLocal(mount.Mount) && _reports.ReasonToWait(mount.Name) is { } reason)
+            if (VolumeMounts.IsLocal(mount.Mount) && _reports.ReasonToWait(mount.Name, FailsOver()) is { } reason)
                 return new([new(mount.Name, []) { Hold = reason }], []);
         return null;
+
+        bool FailsOver() =>
+            task.OnlyNode is not null || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
 
         bool MayUse(Volume copy) => task.OnlyNode is { } only ? only == copy.NodeId
             : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id

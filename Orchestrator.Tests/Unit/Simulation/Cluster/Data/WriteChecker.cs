@@ -81,11 +81,6 @@ internal sealed class WriteChecker(DataScenario scenario)
 
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
-        // Restored managers cannot learn of a volume whose node is down, so its name starts empty.
-        foreach (var copy in StateChanges.Written(before.Volumes, after.Volumes))
-            if (!copy.IsCreated && !before.Volumes.Values.Any(row => row.IsActive && row.Name == copy.Name)
-                && before.Nodes.Values.Any(node => HidesData(node, copy.Name)))
-                Replace(before, copy.Name, content: null);
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
             if (old.Removal.Length > 0 && copy.IsActive)
@@ -126,7 +121,4 @@ internal sealed class WriteChecker(DataScenario scenario)
     private static bool HasUnknownCopy(StateSnapshot state, Host host, string name) =>
         host.Storage!.Volumes.Values.Any(volume => volume.Name == name && volume.Entry.Identity is { IsStale: false }
             && state.VolumesOn(host.Id).All(row => row.EngineName != volume.Entry.Name));
-
-    private bool HidesData(Node node, string name) => node is { IsDown: true, Description.Volumes.IsFromBackup: true }
-        && scenario.HostOf(node.Id).Storage!.Volumes.Values.Any(volume => volume.Content == ExpectedIn(name));
 }
