@@ -63,6 +63,63 @@ internal sealed class DataWarningTests
         Assert.That(advice, Is.All.Match("volume move data NODE.*volume reset data"));
     }
 
+    [TestCase("node drain -d b")]
+    [TestCase("node drain -d --move-volumes b")]
+    [TestCase("volume reset data")]
+    public async Task A_command_that_leaves_a_stale_copy_on_an_older_node_warns(string command)
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        await shop.SucceedAsync($"{Create} --volume-failover={command == "node drain -d b"} --constraint node.id==b --mount src=data,dst=/d app");
+        if (command.Contains("reset", StringComparison.Ordinal))
+            shop.Cluster.Scale(shop.IdOf("db"), 0);
+        shop.Cluster.Plane.ChangeNode("b", node => node with
+        {
+            Description = node.Description with { Abilities = node.Description.Abilities & ~AgentAbilities.DataSafety },
+        });
+        Assert.That(await shop.SucceedAsync(command), Does.Contain("node b runs an older version").And.Contain("docker run -v data"));
+    }
+
+    [TestCase("/srv/shop/pg", false, true)]
+    [TestCase("/srv/shop/pg", true, false)]
+    [TestCase("/var/run/docker.sock", false, false)]
+    [TestCase("/var/log", false, false)]
+    public async Task A_Docker_client_is_warned_about_a_data_folder_without_a_home(string source, bool isReadOnly, bool warns)
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        shop.Host.Client.DefaultRequestHeaders.UserAgent.ParseAdd("Docker-Client/28.0.0");
+        var spec = $$"""
+            {"Name":"shop_db","TaskTemplate":{"ContainerSpec":{"Image":"app","Mounts":[
+              {"Type":"bind","Source":"{{source}}","Target":"/d","ReadOnly":{{(isReadOnly ? "true" : "false")}} }]} } }
+            """;
+        Assert.That((await shop.Host.PostAsync("/services/create", spec)).Body.Contains("volume reset --node"), Is.EqualTo(warns));
+        if (!warns)
+            return;
+        shop.Cluster.Run();
+        var fix = $"volume reset --node {shop.NodesOf("db")} {source}";
+        Assert.That(await UpdateAsync(), Does.Contain(fix));
+        await shop.SucceedAsync(fix);
+        Assert.That(await UpdateAsync(), Does.Not.Contain("volume reset"));
+
+        async Task<string> UpdateAsync() => (await shop.Host.PostAsync(
+            $"/services/shop_db/update?version={shop.Cluster.State.ServiceNamed("shop_db")!.Meta.Version}", spec)).Body;
+    }
+
+    [Test]
+    public async Task A_drain_prints_the_commands_that_return_a_service_to_its_unbound_folder()
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        await shop.SucceedAsync("namespace create blue");
+        await shop.SucceedAsync($"{Create} --namespace blue --mount type=bind,src=/srv/pg,dst=/d app");
+        var home = shop.NodesOf("db");
+        var warning = await shop.SucceedAsync($"node drain -d {home}");
+        Assert.That(warning, Does.Contain("/srv/pg"));
+        foreach (var command in warning.Split("swarmnet ").Skip(1))
+            await shop.SucceedAsync(command.TrimEnd(' ', '&', '\n').Replace("scale shop", "scale -d shop", StringComparison.Ordinal));
+        Assert.That(shop.NodesOf("db"), Is.Empty);
+        shop.Cluster.Set(Availability.Active, home);
+        Assert.That(shop.NodesOf("db"), Is.EqualTo(home));
+    }
+
     [Test]
     public void A_stale_copy_that_was_deleted_through_Docker_is_no_longer_listed()
     {

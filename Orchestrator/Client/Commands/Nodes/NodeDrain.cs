@@ -52,11 +52,13 @@ internal static class NodeDrain
         else if (node.Spec.Labels?.ContainsKey(LabelNames.MoveVolumes) == true)
             spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
         var warnings = movesVolumes
-            ? ""
+            ? await NodeVolumes.MoveWarningsAsync(run, node.Id, ct)
             : await NodeVolumes.WarningsAsync(run, node.Id, isRemoval: false, ct);
         var pathWarnings = await run.Api.PathWarningsAsync(node.Id, ct);
         await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
-        run.Error.Write(warnings.Length > 0 ? $"{warnings}To take the volumes along, add {MoveVolumes}.\n" : "");
+        run.Error.Write(warnings);
+        if (warnings.Length > 0 && !movesVolumes)
+            run.Error.WriteLine($"To take the volumes along, add {MoveVolumes}.");
         run.Error.Write(pathWarnings);
         run.Out.WriteLine(run.Arguments[0]);
         if (!waits)

@@ -6,7 +6,16 @@ namespace Orchestrator.Client.Commands.Nodes;
 /// <summary>Warns about the volumes, in all namespaces, that tasks lose when a node is drained or removed.</summary>
 internal static class NodeVolumes
 {
-    public static async Task<string> WarningsAsync(Invocation run, string node, bool isRemoval, CancellationToken ct)
+    public static Task<string> WarningsAsync(Invocation run, string node, bool isRemoval, CancellationToken ct) =>
+        DescribeAsync(
+            run, node, (view, name, copy) => copy.Slots.Count > 0 ? Warning(view, name, copy, isRemoval) : "", ct);
+
+    /// <summary>For a drain that takes the volumes along.</summary>
+    public static Task<string> MoveWarningsAsync(Invocation run, string node, CancellationToken ct) =>
+        DescribeAsync(run, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
+
+    private static async Task<string> DescribeAsync(
+        Invocation run, string node, Func<NamespaceView, string, VolumeCopyDto, string> describe, CancellationToken ct)
     {
         try
         {
@@ -14,8 +23,7 @@ internal static class NodeVolumes
             return string.Concat(await NamespaceView.ReadAsync(views, async view => string.Concat(
                 from volume in await view.Run.Api.ListVolumesAsync(node, ct)
                 from copy in volume.Copies
-                where copy.Slots.Count > 0
-                select Warning(view, volume.Name, copy, isRemoval)), ct));
+                select describe(view, volume.Name, copy)), ct));
         }
         catch (CliException)
         {
@@ -39,6 +47,7 @@ internal static class NodeVolumes
         if (copy.FailsOver.Count > 0)
             text += $"{(waiting.Count > 0 ? "\n " : "")} {string.Join(", ", copy.FailsOver)} will start elsewhere "
                 + "without its data (volume failover).";
-        return text + "\n";
+        var becomesStale = copy.FailsOver.Count > 0 && !isRemoval;
+        return text + "\n" + (becomesStale ? VolumeCalls.OlderNodeWarnings([copy]) : "");
     }
 }

@@ -17,4 +17,8 @@ internal static class VolumeCalls
             return [];
         }
     }
+
+    /// <param name="copies">that are stale, or about to be</param>
+    public static string OlderNodeWarnings(IEnumerable<VolumeCopyDto> copies) => string.Concat(
+        copies.Select(copy => copy.OlderNodeWarning).OfType<string>().Distinct().Select(text => $"Warning: {text}.\n"));
 }

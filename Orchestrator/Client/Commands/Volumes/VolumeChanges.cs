@@ -57,9 +57,11 @@ internal static class VolumeChanges
     private static async Task ResetAsync(Invocation run, string name, CancellationToken ct)
     {
         await run.Api.ResetVolumeAsync(name, run.Text("--node"), run.Text("--copy"), ct);
-        foreach (var copy in await VolumeCalls.CopiesAsync(run.Api, name, ct))
+        var copies = await VolumeCalls.CopiesAsync(run.Api, name, ct);
+        foreach (var copy in copies)
             run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
                 + (IsStale(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
+        run.Error.Write(VolumeCalls.OlderNodeWarnings(copies.Where(IsStale)));
         run.Out.WriteLine(name);
     }
 

@@ -36,6 +36,10 @@ internal static class MountSources
     public static bool MayHoldData(string source) =>
         !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
 
+    /// <summary>A normalized path through which a task reaches its host, whichever that is.</summary>
+    public static bool IsSystemPath(string source) =>
+        SystemDirectories.Contains(source) || source.Split('/') is ["", "dev" or "proc" or "sys" or "run", ..];
+
     /// <summary>Whether two normalized sources are equal, or one contains the other.</summary>
     public static bool Overlap(string one, string other) =>
         one == other || Contains(one, other) || Contains(other, one);

@@ -20,6 +20,9 @@ internal static class PathDiagnosis
 
     /// <summary>For a drain or the removal of the node.</summary>
     public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node) =>
+        OfBoundPaths(state, node).Concat(UnboundPaths.Leaving(state, state.Node(node)!));
+
+    private static IEnumerable<string> OfBoundPaths(StateSnapshot state, NodeId node) =>
         from bound in BoundTo(state, id => id == node)
         select $"{bound.Location}, and bind mounts do not move. Service {PathHomes.KeyOf(bound.Service.Spec)} "
             + (Waits(state, bound.Service)
