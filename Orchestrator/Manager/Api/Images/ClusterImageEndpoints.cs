@@ -147,6 +147,13 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = new ImageStreamRequest { Operation = ImageOperation.Prune, MinAge = MinAge(http) };
+        var delay = PruneDelay.Of(manager.State);
+        if (delay > request.MinAge)
+        {
+            await Task.Delay(delay, manager.Time, http.RequestAborted);
+            await manager.Proposer.ReadBarrierAsync(http.RequestAborted);
+            request = request with { MinAge = delay };
+        }
         var awaiting = ImageCatalog.AwaitingDeployment(manager.State);
         var results = await OnEachAsync(
             Select(manager.State, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,

@@ -2,7 +2,6 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
-using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 
@@ -109,20 +108,10 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
                 yield return new VolumeCommands(scenario, copy.Name).Reset;
         foreach (var service in State.Services.Values)
         {
-            if (service.Spec.Mode.IsJob && State.TasksOf(service.Id).Values.Any(WaitsForPrunedImage))
-                yield return () => _teams[service.Namespace].Remove(service.Spec.Name);
             var image = Specs.GoodImageOf(service.Spec.Name);
             if (service.Spec.Template.Container.Image != image || service.UpdateStatus is { IsPaused: true })
                 yield return () => _teams[service.Namespace].Deploy(service.Spec.Name, image);
         }
-    }
-
-    /// <summary>The image was unused when it was pruned: just before its deployment, or in the lost state.</summary>
-    private bool WaitsForPrunedImage(ServiceTask task)
-    {
-        var image = State.SpecOf(task).Template.Container.Image;
-        return task.Status.State == TaskState.Preparing && PushedReference.IsPushed(image)
-            && !Cluster.Hosts.Any(host => host.Storage!.Images.ContainsKey(image));
     }
 
     private void Continue() => scenario.Later(0, _longestPause, () =>
@@ -169,7 +158,11 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         switch (Cluster.Random.Next(9))
         {
             case < 2: team.Deploy(name, image); break;
-            case < 5: team.PushAndDeploy(name, image); break;
+            case < 5:
+                team.PushAndDeploy(name, image);
+                if (scenario.OneIn(3))
+                    scenario.Later(0, 2, PruneImages);
+                break;
             case < 7: team.CleanUp(); break;
             case 7: team.RollBack(service); break;
             default: StartOver(team, service.Spec); break;
@@ -225,11 +218,21 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         return Rebalancer.Begin(Rebalancer.Plan(state, scope, now, UsageSnapshot.Empty).Moves, now);
     });
 
-    private void PruneImages() => scenario.Api.Write("", "image prune", manager =>
+    private void PruneImages()
+    {
+        var delay = PruneDelay.Of(State);
+        if (delay > TimeSpan.Zero)
+            Cluster.After(delay, () => PruneImages(delay));
+        else
+            PruneImages(delay);
+    }
+
+    private void PruneImages(TimeSpan minAge) => scenario.Api.Write("", "image prune", manager =>
     {
         var state = manager.State.Unscoped;
         foreach (var host in Cluster.Hosts.Where(host => host.Agent is { HasSession: true }))
-            host.Storage!.PruneImages([.. ImageCatalog.Needed(state), .. ImageCatalog.AwaitingDeployment(state)]);
+            host.Storage!.PruneImages(
+                [.. ImageCatalog.Needed(state), .. ImageCatalog.AwaitingDeployment(state)], minAge);
         return [];
     });
 }

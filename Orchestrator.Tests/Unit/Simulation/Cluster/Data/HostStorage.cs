@@ -14,6 +14,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 
     private readonly SortedDictionary<string, DiskVolume> _volumes = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, PushedImage> _images = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _rejectedImages = new(StringComparer.Ordinal);
     private ImmutableArray<VolumeRemovalResult> _removals = [];
     private ImmutableArray<VolumeIdentityUpdate> _identities = [];
 
@@ -57,7 +58,8 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     {
         var image = task.Template.Container.Image;
         if (PushedReference.IsPushed(image) && !_images.ContainsKey(image))
-            throw new RuntimeException(RuntimeFailure.NotYet, $"waiting for image {image}");
+            throw new RuntimeException(
+                _rejectedImages.Remove(image) ? RuntimeFailure.Rejected : RuntimeFailure.NotYet, $"no image {image}");
         if (task.RequiredVolumes.FirstOrDefault(volume => Find(volume) is null) is { } missing)
             throw new RuntimeException(RuntimeFailure.NotYet, $"volume {missing.EngineName} is missing");
         foreach (var mount in task.Template.Container.Mounts)
@@ -132,12 +134,18 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
         Changed();
     }
 
-    public void PruneImages(IEnumerable<string> needed)
+    /// <summary>The leader has found no node to copy the image from.</summary>
+    public void Reject(string image) => _rejectedImages.Add(image);
+
+    public void PruneImages(IEnumerable<string> needed, TimeSpan minAge)
     {
         var used = host.Runtime.Containers.Select(container => container.Assignment.Template.Container.Image);
         foreach (var image in _images.Keys.Except(needed).Except(used).ToArray())
         {
-            scenario.InUse.ImageRemoved(image);
+            var pushedAt = DateTimeOffset.FromUnixTimeMilliseconds(_images[image].TaggedAt);
+            if (scenario.Now - pushedAt < minAge)
+                continue;
+            scenario.InUse.ImageRemoved(image, pushedAt);
             _images.Remove(image);
         }
         Changed();

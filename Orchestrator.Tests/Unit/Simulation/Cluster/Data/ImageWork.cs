@@ -20,6 +20,8 @@ internal sealed class ImageWork(DataScenario scenario, Office office)
         var hasSource = ImageCatalog.Copies(office.State).Of(image)
             .Select(copy => new NodeConnection(scenario, office, copy.Node.Id))
             .Any(source => source.IsOpen && source.Storage.Images.ContainsKey(image));
+        if (!hasSource && target.IsOpen)
+            target.Storage.Reject(image);
         if (!hasSource || !target.IsOpen || !PushedReference.TryParse(image, out var name))
             return;
         target.Storage.Import(ImageCatalog.ImportRequest(office.State, name, taggedAt: 0));

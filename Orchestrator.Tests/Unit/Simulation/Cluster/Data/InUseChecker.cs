@@ -1,3 +1,4 @@
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Unit.Simulation.Raft;
 
@@ -7,6 +8,9 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 internal sealed class InUseChecker(DataScenario scenario)
 {
     private const string Rule = "nothing in use is removed";
+
+    /// <summary>From a push until its deployment is stored.</summary>
+    private static readonly TimeSpan DeploymentTime = TimeSpan.FromSeconds(5);
 
     /// <summary>By <see cref="Volume.Removal"/>.</summary>
     private readonly Dictionary<string, StateSnapshot> _decidedOn = new(StringComparer.Ordinal);
@@ -43,8 +47,12 @@ internal sealed class InUseChecker(DataScenario scenario)
                     && _decidedOn[copy.Removal].In(spec.Namespace).ServiceNamed(spec.Name) is not null);
     }
 
-    public void ImageRemoved(string image)
+    public void ImageRemoved(string image, DateTimeOffset pushedAt)
     {
+        // A push succeeds only once the state lists its image.
+        SafetyViolation.Unless(
+            scenario.Now - pushedAt > DeploymentTime || !ImageCatalog.Copies(scenario.State).Of(image).Any(), Rule,
+            () => $"{image} is being deployed");
         var user = scenario.State.Revisions.Values.FirstOrDefault(kept => kept.Spec.Template.Container.Image == image);
         SafetyViolation.Unless(user is null, Rule, () => $"revision {user!.Key} needs image {image}");
         scenario.Count(Effect.ImagePruned);
