@@ -49,6 +49,10 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     /// <summary>The newest word.</summary>
     public ImmutableArray<PublishedTask> Published { get; private set; } = [];
 
+    public void NoteNoSession()
+    {
+    }
+
     public void Take(NetworkSet set)
     {
         lock (_lock)

@@ -81,6 +81,30 @@ public sealed class OutageTests
         Assert.That(outcome.Error.Split('\n').Count(text => text.Contains("lasting")), Is.InRange(1, 2));
     }
 
+    [TestCase("volume move data n1", "POST /swarmnet/v1/volumes/data/move", """{"ID":"m","Volumes":["data"],"Phase":"finishing"}""")]
+    [TestCase("volume restore data", "POST /swarmnet/v1/volume-backups/data/restore",
+        """{"Runs":[{"ID":"r","Volume":"data","Operation":"restore","Phase":"stopping"}]}""")]
+    public async Task An_outage_during_a_switch_names_the_tasks_that_may_be_down(string line, string route, string response)
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On(route, response);
+        daemon.Fault = _ => daemon.Seen.SkipLast(1).Any(request => request.Method == "POST") ? Refusal(503, "unavailable") : null;
+        var outcome = await CliRun.RunAsync(context => context with { Clock = new SkippingClock() }, ["-H", daemon.Address, .. line.Split(' ')]);
+        Assert.That(outcome.Error.Split("tasks of volume data may be down"), Has.Length.EqualTo(2), outcome.Error);
+    }
+
+    [Test]
+    public async Task An_outage_during_a_stop_first_update_names_the_replica_that_may_be_down()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync())
+            .On("GET /services/web", Web.Replace("\"Spec\"", """ "UpdateStatus":{"State":"updating"},"Spec" """, StringComparison.Ordinal))
+            .On("GET /tasks", Running.Replace("running", "ready", StringComparison.Ordinal))
+            .On("GET /nodes", $"[{Node}]").On("POST /services/web/update", "{}");
+        daemon.Fault = index => index > 20 ? Refusal(503, "unavailable") : null;
+        var outcome = await CliRun.RunAsync(
+            context => context with { Clock = new SkippingClock() }, ["-H", daemon.Address, "service", "update", "--force", "web"]);
+        Assert.That(outcome.Error, Does.Contain("shop_web.1 may be down until the managers return"));
+    }
+
     [Test]
     public async Task A_wait_ends_when_the_host_is_no_longer_a_manager([Values("not_in_cluster", "not_manager")] string code)
     {

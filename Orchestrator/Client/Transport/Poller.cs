@@ -24,6 +24,9 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
     /// <summary>Ends the wait between two polls, so that no request is cancelled. Replaces the outage limit.</summary>
     public TimeSpan? Limit { get; init; }
 
+    /// <summary>Lines to print when an outage begins: what may be down until it ends.</summary>
+    public Func<IEnumerable<string>> OutageWarnings { get; init; } = static () => [];
+
     /// <summary>The duration of the wait without its outages, in which no progress can be expected.</summary>
     public TimeSpan ObservedTime { get; private set; }
 
@@ -49,6 +52,9 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
                     throw;
                 if (e.Message != _outage?.Message)
                     report?.Invoke($"Waiting for the managers: {e.Message}");
+                if (_outage is null)
+                    foreach (var warning in OutageWarnings())
+                        report?.Invoke(warning);
                 _outage = e;
             }
             if (clock.GetElapsedTime(_start) >= Limit)

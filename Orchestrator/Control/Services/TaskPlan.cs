@@ -120,6 +120,16 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Put(_tasks[task.Key] with { Desired = desired });
     }
 
+    /// <summary>Lets a held task start.</summary>
+    /// <param name="after">the task whose end the node must wait for; null for none</param>
+    public void Release(ServiceTask task, ServiceTask? after)
+    {
+        if (after is null)
+            Desire(task, task.Goal);
+        else if (task.StartsAfter is null)
+            Put(_tasks[task.Key] with { StartsAfter = after.Id });
+    }
+
     /// <summary>It is to stop though nothing is wrong with it: people find the reason at the task.</summary>
     public void Dismiss(ServiceTask task, string reason)
     {

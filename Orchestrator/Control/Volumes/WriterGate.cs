@@ -38,11 +38,15 @@ internal sealed class WriterGate
     /// With a possible predecessor, the decision waits until the task is prepared. Only then are its node and sources
     /// known, and a lost node may return in the meantime.
     /// </summary>
-    public bool Holds(ServiceTask task) => (_started.Contains(task.Place) || _removedBySource.Count > 0)
-        && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task) || PredecessorOf(task) is not null);
+    /// <param name="awaited">a predecessor that the task's node waits for</param>
+    public bool Holds(ServiceTask task, ServiceTask? awaited = null) =>
+        (_started.Contains(task.Place) || _removedBySource.Count > 0)
+        && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task)
+            || PredecessorOf(task, awaited) is not null);
 
     /// <returns>null when none runs on a reachable node</returns>
-    public ServiceTask? PredecessorOf(ServiceTask task) => _started[task.Place]
+    public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _started[task.Place]
+        .Where(old => old.Id != task.Id && old.Id != awaited?.Id)
         .Concat(
             from source in SourcesOf(task)
             from writers in _removedBySource
@@ -61,7 +65,7 @@ internal sealed class WriterGate
         : (old.NodeId ?? old.OnlyNode) == task.NodeId || (!isShared && (old.OnlyNode is null || task.OnlyNode is null));
 
     /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
-    private static bool MayRun(ServiceTask task) => task.Desired > TaskState.Ready && !task.Status.State.IsTerminal();
+    private static bool MayRun(ServiceTask task) => task.IsReleased && !task.Status.State.IsTerminal();
 
     private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
         state.ByService.Count == state.Services.Count

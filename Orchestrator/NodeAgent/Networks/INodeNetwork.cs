@@ -21,6 +21,9 @@ public interface INodeNetwork
     /// <summary>The managers' newest word. Returns at once; a complete set begins a new count.</summary>
     void Take(NetworkSet set);
 
+    /// <summary>A session has ended, or could not be opened. The next one begins with a complete set.</summary>
+    void NoteNoSession();
+
     /// <summary>
     /// All tasks of this host that have networks and ports of the host's own (mode=host), as they are now. Returns at
     /// once.

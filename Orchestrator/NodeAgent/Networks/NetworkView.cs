@@ -68,6 +68,16 @@ internal sealed record NetworkView
         };
     }
 
+    /// <summary>No manager will report that a replacement is ready, so it gets the traffic that no other task takes.
+    /// </summary>
+    /// <returns>null if nothing changes</returns>
+    internal NetworkView? WithoutManagers()
+    {
+        var replacements = Tasks.Values.Where(task => task is { IsTakingOver: true, Serves: false })
+            .Select(task => KeyValuePair.Create(task.Id.Value, task with { Serves = true })).ToArray();
+        return replacements.Length == 0 ? null : this with { Tasks = Tasks.SetItems(replacements) };
+    }
+
     /// <summary>Everything in one set, which makes the same view again.</summary>
     internal NetworkSet Whole() => new()
     {

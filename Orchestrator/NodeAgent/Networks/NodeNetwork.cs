@@ -23,6 +23,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Without a helper no task finds a name; whether it lives costs a look at three files.</summary>
     private static readonly TimeSpan HelperLook = TimeSpan.FromSeconds(2);
 
+    /// <summary>Without a session for this long, the managers count as lost. It outlasts an election.</summary>
+    private static readonly TimeSpan ManagerTimeout = TimeSpan.FromSeconds(10);
+
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), Jitter: 0);
 
     private readonly NodeNetworkSettings _settings;
@@ -46,6 +49,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private NetworkWork? _work;
     private RoutedWishes? _routed;
     private ulong _inForce;
+    private long? _sessionLostAt;
     private volatile bool _removed;
 
     /// <summary>Why tasks cannot join networks, though this host carries them; empty when they can.</summary>
@@ -81,6 +85,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         lock (_gate)
         {
+            _sessionLostAt = null;
             if (set.Complete)
             {
                 _count++;
@@ -93,6 +98,19 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
         if (_demand.IsUrgent)
             _hurry.Set();
+        _signal.Set();
+    }
+
+    public void NoteNoSession()
+    {
+        lock (_gate)
+        {
+            _sessionLostAt ??= _time.GetTimestamp();
+            if (_time.GetElapsedTime(_sessionLostAt.Value) < ManagerTimeout
+                || _wishes.View.WithoutManagers() is not { } view)
+                return;
+            _wishes = _wishes with { View = view };
+        }
         _signal.Set();
     }
 

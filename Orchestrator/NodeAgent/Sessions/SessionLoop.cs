@@ -72,7 +72,10 @@ internal sealed partial class SessionLoop : IDisposable
     public async Task RunAsync(CancellationToken ct)
     {
         while (!await TryAsync(ct))
+        {
+            _agent.Network.NoteNoSession();
             await Task.Delay(_context.Roster.Failed(_agent.Chance.Next()), _agent.Clock, ct);
+        }
         _isRemoved = true;
         LogRemoved();
         _agent.Options.NodeRemoved();

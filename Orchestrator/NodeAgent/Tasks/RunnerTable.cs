@@ -15,6 +15,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
+    private readonly ConcurrentDictionary<TaskId, TaskId> _successors = new();
     private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed = [];
     private readonly Dictionary<TaskRunner, Task> _work = [];
     private readonly Signal _emptied = new(agent.Clock);
@@ -52,10 +53,15 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         lock (_lock)
         {
-            if (Find(wanted.TaskId) is not { } runner)
-                return Add(TaskRecord.New(wanted), isFresh: false);
-            runner.Assign(wanted);
-            return runner.View.Task;
+            var runner = Find(wanted.TaskId);
+            runner?.Assign(wanted);
+            var task = runner?.View.Task ?? Add(TaskRecord.New(wanted), isFresh: false);
+            if (wanted is { Desired: TaskState.Ready, StartsAfter: { } predecessor } && Find(predecessor) is not null)
+            {
+                _successors[predecessor] = wanted.TaskId;
+                HandOver(predecessor);
+            }
+            return task;
         }
     }
 
@@ -152,12 +158,21 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         events.StatusChanged(task, status);
         if (status.State.IsTerminal())
+        {
             agent.Files.Remove(task);
+            HandOver(task);
+        }
         if (status.State != TaskState.Running || !_anyShares)
             return;
         foreach (var runner in All())
             if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
                 runner.Retry();
+    }
+
+    private void HandOver(TaskId predecessor)
+    {
+        if (_successors.TryGetValue(predecessor, out var successor) && Find(predecessor) is { } old)
+            Find(successor)?.StartAfter(old.View.Task);
     }
 
     private string? ReasonToWait(Assignment task)
@@ -188,6 +203,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         {
             _runners.TryRemove(KeyValuePair.Create(runner.TaskId, runner));
             _work.Remove(runner);
+            _successors.TryRemove(runner.TaskId, out _);
         }
         events.Changed();
         if (_runners.IsEmpty)

@@ -113,10 +113,18 @@ public sealed record TaskRecord
     /// An exclusive task also waits for them before a restart in place.
     /// </summary>
     public TaskRecord AfterRestart() =>
-        Assignment.Desired is TaskState.Running or TaskState.Complete && (Status.State <= TaskState.Starting
+        Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete && (Status.State <= TaskState.Starting
             || ((Status.Suspension is not null || Assignment.InPlaceRestart is not null)
                 && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels)))
-            ? this with { Assignment = Assignment with { Desired = TaskState.Ready } }
+            ? this with { Assignment = Assignment with { Desired = TaskState.Ready, StartsAfter = null } }
+            : this;
+
+    /// <summary>Lets the task start if the other one is its <see cref="Assignment.StartsAfter"/>, and has ended.
+    /// </summary>
+    public TaskRecord After(TaskRecord other) =>
+        Assignment.Desired == TaskState.Ready && Assignment.StartsAfter == other.TaskId
+        && other.Status.State.IsTerminal()
+            ? this with { Assignment = Assignment with { Desired = TaskState.Running } }
             : this;
 
     /// <summary>Within a state, the managers ignore a status that is older than the previous one.</summary>

@@ -46,6 +46,9 @@ internal sealed class TaskRunner(
     /// <summary>The managers' newest word.</summary>
     public void Assign(Assignment wanted) => Command(view => view with { Task = view.Task.Merge(wanted) });
 
+    /// <inheritdoc cref="TaskRecord.After"/>
+    public void StartAfter(TaskRecord other) => Command(view => view with { Task = view.Task.After(other) });
+
     /// <summary>The managers have forgotten the task.</summary>
     public void Drop() => Command(view => view with { Task = view.Task with { Dropped = true } });
 

@@ -70,6 +70,7 @@ internal sealed class AgentLife
             if (task.NeedsReport(wanted.Known, set.Complete))
                 _outbox.Put(task.TaskId, task.Status);
         }
+        HandOver();
         var kept = set.Put.Select(wanted => wanted.TaskId.Value).ToHashSet();
         foreach (var gone in set.Complete ? [.. _tasks.Keys.Where(task => !kept.Contains(task))] : set.Removed.Select(task => task.Value))
             Drop(gone);
@@ -83,7 +84,11 @@ internal sealed class AgentLife
     public void Hint(TaskId task) => _tasks.GetValueOrDefault(task.Value)?.Hint();
 
     /// <summary>The node found out itself how the task is.</summary>
-    public void Tell(TaskId task, TaskStatus status) => _outbox.Put(task, status);
+    public void Tell(TaskId task, TaskStatus status)
+    {
+        _outbox.Put(task, status);
+        HandOver();
+    }
 
     public void Forget(TaskId task)
     {
@@ -112,6 +117,14 @@ internal sealed class AgentLife
             return Add(TaskRecord.New(wanted), isFresh: false);
         task.Command(record => record.Merge(wanted));
         return task.View.Task;
+    }
+
+    private void HandOver()
+    {
+        foreach (var work in _tasks.Values)
+            if (work.View.Task.Assignment is { Desired: TaskState.Ready, StartsAfter: { } id }
+                && _tasks.TryGetValue(id.Value, out var old))
+                work.Command(record => record.After(old.View.Task));
     }
 
     private void Drop(string task)

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Backups;
@@ -22,10 +23,14 @@ internal static class RunProgress
         var (open, code, shown) = (started.Runs.Select(one => one.Id).ToHashSet(), ExitCode.Ok, "");
         var redraws = run.Context is { ErrorIsTerminal: true, IsDumb: false };
         var erase = redraws ? "\r\e[K" : "";
-        var poller = new Poller(run.Context.Clock, PollInterval, line => run.Error.WriteLine(erase + line));
+        var runs = started.Runs.ToList();
+        var poller = new Poller(run.Context.Clock, PollInterval, line => run.Error.WriteLine(erase + line))
+        {
+            OutageWarnings = () => runs.SelectMany(OutageWarnings.Of),
+        };
         await poller.UntilAsync(async () =>
         {
-            var runs = (await run.Api.ListBackupRunsAsync(volume, ct)).Where(one => open.Contains(one.Id)).ToList();
+            runs = [.. (await run.Api.ListBackupRunsAsync(volume, ct)).Where(one => open.Contains(one.Id))];
             run.Error.Write(erase);
             if (runs.Count < open.Count)
                 throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");

@@ -12,6 +12,7 @@ internal sealed class MoveWatcher(Invocation run)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly ProgressPrinter _printer = ProgressPrinter.For(run.Context);
+    private IReadOnlyList<VolumeMoveDto> _shown = [];
 
     public static string Describe(VolumeMoveDto move) => $"{string.Join(", ", move.Volumes)}: {StateOf(move)}";
 
@@ -38,7 +39,7 @@ internal sealed class MoveWatcher(Invocation run)
     {
         var reported = new HashSet<string>(StringComparer.Ordinal);
         var haveMoved = false;
-        await new Poller(run.Context.Clock, PollInterval, _printer.Note).UntilAsync(async () =>
+        await NewPoller().UntilAsync(async () =>
         {
             var drain = await run.Api.GetNodeVolumeMovesAsync(node, ct);
             foreach (var move in drain.Moves.Where(move => move.EndedAt is not null && reported.Add(move.Id)))
@@ -57,7 +58,7 @@ internal sealed class MoveWatcher(Invocation run)
         if (move.EndedAt is not null)
             return move;
         Show([move]);
-        await new Poller(run.Context.Clock, PollInterval, _printer.Note).UntilAsync(async () =>
+        await NewPoller().UntilAsync(async () =>
         {
             move = await run.Api.GetVolumeMoveAsync(move.Id, ct);
             Show(move.EndedAt is null ? [move] : []);
@@ -71,8 +72,14 @@ internal sealed class MoveWatcher(Invocation run)
         .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(one => one.Volume)
         .All(tries => tries.Any(one => one.Phase == VolumeMoveDto.Completed));
 
-    private void Show(IEnumerable<VolumeMoveDto> moves, int queued = 0)
+    private Poller NewPoller() => new(run.Context.Clock, PollInterval, _printer.Note)
     {
+        OutageWarnings = () => _shown.SelectMany(OutageWarnings.Of),
+    };
+
+    private void Show(IReadOnlyList<VolumeMoveDto> moves, int queued = 0)
+    {
+        _shown = moves;
         var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumb: false };
         var width = isTerminal ? Math.Max(run.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
         var lines = moves.Select(move => (isTerminal ? BarOf(move) : "") + Describe(move))

@@ -29,8 +29,8 @@ internal sealed class DataFaults(DataScenario scenario)
     /// <summary>The host's agent or runtime did not work at some time since then.</summary>
     public bool WasImpaired(Host host, DateTimeOffset since) => _impairedUntil.GetValueOrDefault(host) >= since;
 
-    /// <summary>Random faults would seldom hit the few seconds of a backup's stop.</summary>
-    public void BackupHasStoppedTask()
+    /// <summary>Random faults would seldom hit the few seconds of a backup's or an update's stop.</summary>
+    public void TaskWasStopped()
     {
         if (scenario.OneIn(10))
             scenario.Later(0, 2, StopManagers);

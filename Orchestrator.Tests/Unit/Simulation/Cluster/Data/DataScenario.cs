@@ -41,6 +41,7 @@ internal sealed class DataScenario
                 return;
             observer.Committed(before, after);
             availability.Committed(before, after);
+            Downtime.Committed(before, after);
             InUse.Committed(before, after);
             Writes.Committed(before, after);
             Backups.Committed(before, after);

@@ -8,5 +8,5 @@ internal enum Effect
     Move, MoveByDrain, VolumeReset, StaleCopyRemoved, VolumeRemoved, StandaloneMount,
     Update, Rollback, CanaryPromoted, CanaryRolledBack, Drain, Rebalance, ScaledUp, ScaledDown, Idle, Activated,
     ImageCopied, ImagePruned, SecretRemoved, ConfigRemoved, NetworkRemoved, RemovalRefused,
-    ResumedWithoutManagers, ClusterRestored, RestoredStateHadOldCopy,
+    ResumedWithoutManagers, HandedOverWithoutManagers, ClusterRestored, RestoredStateHadOldCopy,
 }

@@ -1,0 +1,30 @@
+namespace Orchestrator.Client.Convergence;
+
+/// <summary>Names the tasks that an operation may have stopped when the managers became unreachable. Pure.</summary>
+internal static class OutageWarnings
+{
+    private const int MaxNamed = 5;
+
+    /// <summary>A slot whose old task still ran is included: the stop may have followed the last poll.</summary>
+    public static IEnumerable<string> Of(Observation? service)
+    {
+        if (service is not { UpdateState: "updating" or "rollback_started" })
+            yield break;
+        var held = service.Tasks.Where(task => task.DesiredState == "ready")
+            .Select(task => task.Slot > 0 ? $"{service.Name}.{task.Slot}" : service.Name).Distinct().ToList();
+        if (held.Count == 0)
+            yield break;
+        var more = held.Count > MaxNamed ? $" and {held.Count - MaxNamed} more" : "";
+        yield return $"Warning: {string.Join(", ", held.Take(MaxNamed))}{more} may be down until the managers return: "
+            + "the old task stops first, and only a new task that is prepared on the same node starts without them.";
+    }
+
+    public static IEnumerable<string> Of(VolumeMoveDto move) =>
+        move.Phase is "stopping" or "finishing" or "starting" ? move.Volumes.Select(OfSwitch) : [];
+
+    public static IEnumerable<string> Of(BackupRunDto run) =>
+        run is { Operation: "restore", Phase: "stopping" } ? [OfSwitch(run.Volume)] : [];
+
+    private static string OfSwitch(string volume) => $"Warning: the tasks of volume {volume} may be down until the "
+        + "managers return: once the switch to the new copy has begun, only a manager knows which copy is current.";
+}

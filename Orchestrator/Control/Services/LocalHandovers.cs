@@ -1,0 +1,32 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Finds the handovers that one node can complete without a manager; see <see cref="ServiceTask.StartsAfter"/>. Pure;
+/// one instance for each decision.
+/// </summary>
+internal sealed class LocalHandovers(TaskPlan plan)
+{
+    private ILookup<TaskSlot, ServiceTask> Unfinished => field ??=
+        plan.Tasks.Where(task => !task.Status.State.IsTerminal()).ToLookup(task => task.Place);
+
+    /// <summary>The node has used its permission, so the desired state follows whatever has changed since.</summary>
+    public static bool HasStarted(ServiceTask task) =>
+        task is { StartsAfter: not null, Status.State: TaskState.Starting or TaskState.Running };
+
+    /// <returns>the only other task of the prepared task's slot, if that is stopping on the same node</returns>
+    public ServiceTask? PredecessorOf(ServiceTask task)
+    {
+        var state = plan.State;
+        if (state.Level < Formats.DataSafety || task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id })
+            return null;
+        if (state.Node(id) is not { IsDown: false } node
+            || !node.Description.Abilities.HasFlag(AgentAbilities.DataSafety)
+            || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
+            return null;
+        var others = Unfinished[task.Place].Where(other => other.Id != task.Id).ToArray();
+        return others is [{ Desired: > TaskState.Complete } old] && old.NodeId == id ? old : null;
+    }
+}
