@@ -18,6 +18,7 @@ namespace Orchestrator.Manager.Api.Images;
 internal sealed class ClusterImageEndpoints(ApiContext context)
 {
     private const string Root = "/swarmnet/v1/images";
+    private const string BuiltRoot = "/swarmnet/v1/built-images";
     private const int NodesAtOnce = 16;
 
     /// <summary>The longest name that an engine accepts.</summary>
@@ -31,11 +32,13 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         routes.MapGet(Root, ListAsync).Requires(Verb.Read, "image");
         routes.MapPost(Root + "/plan", PlanAsync).Requires(Verb.Plan, "image");
         routes.MapPost(Root + "/push", PushAsync).Requires(Verb.Create, "image");
+        routes.MapPost(BuiltRoot + "/plan", PlanAsync).Requires(Verb.Plan, "built-image");
+        routes.MapPost(BuiltRoot + "/push", PushAsync).Requires(Verb.Create, "built-image");
         routes.MapPost(Root + "/untag", UntagAsync).Requires(Verb.Delete, "image");
         routes.MapPost(Root + "/prune", PruneAsync).Requires(Verb.Prune, "image");
     }
 
-    /// <summary>Pushed images belong to no namespace. A caller bound to one sees the tags that it uses.</summary>
+    /// <summary>A caller bound to a namespace sees its private images, and the other tags that it uses.</summary>
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
@@ -45,7 +48,8 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         IReadOnlyList<PushedImageDto> images =
         [
             .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
-               where seesAll || tag.Any(copy => needed.Contains(PushedReference.InEngine(copy.Image.Reference)))
+               where seesAll || PrivateImages.OwnerOf(tag.Key) == manager.Caller.Namespace
+                   || tag.Any(copy => needed.Contains(PushedReference.InEngine(copy.Image.Reference)))
                let latest = ImageCatalog.Latest(state, tag)
                from version in tag.GroupBy(copy => copy.Name.Digest)
                let isLatest = version.Key == latest?.Name.Digest
@@ -69,6 +73,8 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
         var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
         var name = RequirePushed(request.Image);
+        if (!manager.Caller.Has(new Permission(Verb.Plan, "image")))
+            BuiltImages.RequirePush(manager, name);
         if (request.Layers is not { Count: <= ImageConfig.MaxLayers } layers
             || !layers.All(layer => layer is not null && ImageName.IsDigest(layer)))
             throw ApiException.Bad($"Layers: expected at most {ImageConfig.MaxLayers} digests");
@@ -98,6 +104,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
         LongBody.Allow(http);
         var name = RequirePushed(http.Argument("image"));
+        BuiltImages.RequirePush(manager, name);
         var node = Lookups.Node(manager.State, http.Argument("node"));
         var tag = PushedReference.TagOf(name);
         manager.Audit?.Name = $"{tag} on {node.Description.Hostname}";
