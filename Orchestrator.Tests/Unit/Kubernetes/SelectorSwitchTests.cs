@@ -69,6 +69,18 @@ public sealed class SelectorSwitchTests
         Assert.That(Ports("blue"), Is.EqualTo(live));
     }
 
+    [Test]
+    public async Task A_chosen_port_follows_a_switch_between_pods()
+    {
+        var set = Deployment("db").Replace("Deployment", "StatefulSet", StringComparison.Ordinal);
+        await cluster.ApplyAsync(set + Route("main", "db, statefulset.kubernetes.io/pod-name: db-0", "NodePort"));
+        var number = Ports("db").Single();
+
+        await cluster.ApplyAsync(Route("main", "db, statefulset.kubernetes.io/pod-name: db-1", "NodePort"));
+
+        Assert.That(cluster.Service("db").IngressPorts.Select(port => (port.Published, port.Name)), Is.EqualTo([(number, "swarmnet.slot=2")]));
+    }
+
     private static string Route(string name, string app, string type, int port = 8080) => Object(
         "Service", name, $"spec: {{ type: {type}, selector: {{ app: {app} }}, ports: [{{ port: {port}, targetPort: 80 }}] }}");
 

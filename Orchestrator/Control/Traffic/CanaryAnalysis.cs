@@ -107,7 +107,7 @@ internal static class CanaryAnalysis
                 : $"its error rate is at most {tolerance} above the old revision's");
         if (hasTime)
             return new(CanaryStep.Wait, $"waiting for {awaited}");
-        return new((spec.Update ?? new UpdatePolicy()).FailureAction switch
+        return new((spec.Update?.FailureAction ?? FailureAction.Pause) switch
         {
             FailureAction.Pause => CanaryStep.Pause,
             FailureAction.Rollback => CanaryStep.RollBack,

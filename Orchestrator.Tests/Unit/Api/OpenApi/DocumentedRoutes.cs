@@ -130,6 +130,16 @@ internal static class DocumentedRoutes
         {
             Parameters = [ServiceId], Response = RouteBody.Of(WireJson.Default.ServiceExplanationDto), Errors = [404],
         },
+        new("GET /swarmnet/v1/failures", "listFailures", "List the tasks that show why services fail")
+        {
+            Parameters = [new("services", "Comma-separated names or IDs. Unknown services are skipped.")],
+            Response = RouteBody.Of(FailureJson.Wire.FailuresDto),
+        },
+        new("GET /swarmnet/v1/tasks/{id}/last-output", "getLastOutput", "Get the last output of a task's failing container")
+        {
+            Parameters = [new("id", "ID or ID prefix of the task, or a name such as `web.1`.")],
+            Response = RouteBody.Of(FailureJson.Wire.LastOutputDto), Errors = [404],
+        },
         new("POST /swarmnet/v1/tasks/{id}/replace", "replaceTask", "Stop a task, which its service then replaces")
         {
             Parameters = [new("id", "ID of the task.")], Errors = [404, 409],

@@ -74,7 +74,7 @@ internal sealed class NodePorts
             PortConfigDto Config(uint published) => new()
             {
                 Protocol = port.Protocol, TargetPort = port.Target.Value, PublishedPort = published,
-                PublishMode = "ingress",
+                PublishMode = "ingress", Name = service.PortName,
             };
         }
         var name = service.Name.Spec;

@@ -15,9 +15,11 @@ internal static class PortHandover
     public static ImmutableArray<Change> Of(
         StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, DateTimeOffset now)
     {
-        if (WorkloadOf(state, stored.Spec) is not { } old || WorkloadOf(state, next) is not { } to || old.Id == to.Id)
+        if (WorkloadOf(state, stored.Spec) is not { } old || WorkloadOf(state, next) is not { } to
+            || stored.Spec.Services[0] == next.Services[0])
             return [];
-        var (kept, gained) = (old.IngressPorts, to.IngressPorts);
+        var (kept, gained) = (old.IngressPorts, ImmutableArray<PortConfig>.Empty);
+        var portName = SlotTargets.PortNameOf(next.Services[0]) ?? next.Name;
         foreach (var port in next.Ports)
         {
             var moved = kept.RemoveAll(one => one.Protocol != port.Protocol || !Publishes(next, one.Published, port));
@@ -26,19 +28,21 @@ internal static class PortHandover
                 moved = moved.Add(own);
             kept = kept.RemoveRange(moved);
             gained = gained.AddRange(
-                moved.Select(one => one with { Name = next.Name, Target = (uint)port.TargetPort }));
+                moved.Select(one => one with { Name = portName, Target = (uint)port.TargetPort }));
         }
-        if (kept.Length == old.IngressPorts.Length)
+        if (gained.IsEmpty)
             return [];
+        if (old.Id == to.Id) // from one pod to another
+            return [Change.Update(to with { Meta = to.Meta.Touched(now), IngressPorts = kept.AddRange(gained) })];
         return
         [
             Change.Update(old with { Meta = old.Meta.Touched(now), IngressPorts = kept }),
-            Change.Update(to with { Meta = to.Meta.Touched(now), IngressPorts = gained }),
+            Change.Update(to with { Meta = to.Meta.Touched(now), IngressPorts = to.IngressPorts.AddRange(gained) }),
         ];
     }
 
     private static Service? WorkloadOf(StateSnapshot state, ServiceNameSpec name) =>
-        name.Services is [var only] && state.ServiceNamed(only) is { } service
+        name.Services is [var only] && state.ServiceNamed(SlotTargets.ServiceOf(only)) is { } service
         && WorkloadUpdates.AppliesTo(service.Spec)
         && service.VirtualAddresses.Any(address => address.Network == name.Network)
             ? service
@@ -59,9 +63,10 @@ internal static class PortHandover
         if (chosen.Find(one => one.Name == name.Spec.Name) is { } brought)
             return brought;
         var isShared = state.All(StoredKinds.ServiceNames).Values.Any(other =>
-            other.Id != name.Id && WorkloadOf(state, other.Spec)?.Id == workload.Id
+            other.Id != name.Id && other.Spec.Services.SequenceEqual(name.Spec.Services)
             && !chosen.Exists(one => one.Name == other.Spec.Name) && other.Spec.Ports.Any(
                 one => one.Protocol == port.Protocol && one.TargetPort == target && Publishes(other.Spec, 0, one)));
-        return isShared ? null : chosen.Find(one => one.Name.Length == 0);
+        var portName = SlotTargets.PortNameOf(name.Spec.Services[0]) ?? "";
+        return isShared ? null : chosen.Find(one => one.Name == portName);
     }
 }

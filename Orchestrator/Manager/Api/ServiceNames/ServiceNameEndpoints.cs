@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 
@@ -31,8 +32,8 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         [
             .. state.All(StoredKinds.ServiceNames).Values
                 .Where(name => filters.Labels("label", name.Spec.Labels) && filters.AnyPrefix("name", name.Spec.Name)
-                    && filters.Any(
-                        "service", service => name.Spec.Services.Contains(service, StringComparer.OrdinalIgnoreCase)))
+                    && filters.Any("service", service => name.Spec.Services.Select(SlotTargets.ServiceOf)
+                        .Contains(service, StringComparer.OrdinalIgnoreCase)))
                 .OrderBy(name => name.Spec.Name, StringComparer.Ordinal)
                 .Select(name => ServiceNameMapper.Write(state, name)),
         ];
