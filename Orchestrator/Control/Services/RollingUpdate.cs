@@ -104,16 +104,22 @@ internal static class RollingUpdate
         var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(progress, task))
             .Select(task => task.Place).ToHashSet();
         WriterGate? writers = null;
+        var handovers = new LocalHandovers(plan);
         var turn = plan.IsOrdered ? OrderedStart.Turn(plan.State, plan.Wanted) : int.MaxValue;
         foreach (var task in plan.Wanted)
         {
-            if (task.Desired != TaskState.Ready || busy.Contains(task.Place) || plan.WaitsFor is not null
+            if (task.Desired != TaskState.Ready)
+                continue;
+            if (LocalHandovers.HasStarted(task))
+                plan.Desire(task, task.Goal);
+            var after = busy.Contains(task.Place) ? handovers.PredecessorOf(task) : null;
+            if ((busy.Contains(task.Place) && after is null) || plan.WaitsFor is not null
                 || (task.Slot > turn && OrderedStart.AwaitsTurn(task)))
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
-            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Holds(task))
-                plan.Desire(task, task.Goal);
+            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Holds(task, after))
+                plan.Release(task, after);
             else if (task.Status.State == TaskState.Ready)
                 plan.WakeAt(plan.Now + PredecessorPoll);
         }

@@ -11,6 +11,7 @@ using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
 
@@ -60,6 +61,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var (id, warnings) = await ServiceWrites.CreateAsync(
             manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, id, previous: null)];
+        warnings = [.. warnings, .. UnboundPaths.AfterWrite(manager.State, id, http.Request.Headers.UserAgent)];
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
             new ServiceCreateResponseDto
             {
@@ -93,6 +95,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
                 manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy"));
             warnings = [.. warnings, .. KeptPodWarnings.Of(manager.State, stored)];
             warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec)];
+            warnings =
+                [.. warnings, .. UnboundPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent)];
             answer.Warnings = PluginReviews.Join(
                 SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
         }
