@@ -57,6 +57,11 @@ public sealed class BuiltImageTests
     }
 
     [Test]
+    public async Task A_refused_deployment_pushes_nothing() => Assert.That(
+        await BuildAsync("red", "build: ., cap_add: [SYS_ADMIN]", "deployer"),
+        Does.Contain("use capability").And.Not.Contain("no node received"));
+
+    [Test]
     public async Task A_build_does_not_bypass_the_allowed_registries()
     {
         Assert.That((await _host.RunLineAsync("access update --allow-registry docker.io/library")).ExitCode, Is.Zero);

@@ -114,6 +114,15 @@ public sealed class UploadedPathTests
     }
 
     [Test]
+    public async Task An_older_client_cannot_hide_the_volume_with_a_bind_mount()
+    {
+        await DeployAsync("./data:/d", "");
+        var outcome = await _host.RunLineAsync("service update -d --mount-add type=bind,src=/srv/shop/data,dst=/d shop_app");
+        Assert.That(outcome.Error, Does.Contain("./data is in volume shop_path.data"));
+        Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [Test]
     public async Task An_oversized_path_refuses_only_its_first_deployment()
     {
         var large = $"data/a={RandomNumberGenerator.GetHexString(1_200_000)}";
