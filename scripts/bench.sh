@@ -3,13 +3,16 @@
 #
 #   scripts/bench.sh                 everything but fleet and micro
 #   scripts/bench.sh NAME…           some of: start, lifecycle, network, access, images, activation (these need root
-#                                    and dockerd), api, autoscale, daemon, gateway, metrics, page, raft, scheduler, fleet, micro
+#                                    and dockerd), api, autoscale, daemon, gateway, metrics, page, raft, scheduler, stack,
+#                                    fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
 #
 # api: also compares creates by a user with those on the socket of the last release (scripts/testing/build-releases.sh), or of
 # the binary in SWARMNET_BENCH_BASELINE.
+#
+# stack: deploys 300 services with this version and with version 0.3, or the binary in SWARMNET_BENCH_BASELINE.
 #
 # autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/benchmarks.md.
 #
@@ -42,13 +45,13 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # Prefixes of test names. Each prefix runs in its own process.
 declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=LifecycleBenchmark
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
-  [access]=TaskAccessBenchmark [images]=ImagePushBenchmark
+  [access]=TaskAccessBenchmark [images]=ImagePushBenchmark [stack]=StackDeployBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
-names=(start lifecycle network access images activation api autoscale daemon gateway metrics page raft scheduler)
+names=(start lifecycle network access images activation api autoscale daemon gateway metrics page raft scheduler stack)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift

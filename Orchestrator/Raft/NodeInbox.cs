@@ -26,12 +26,17 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
     private int _waiting;
     private volatile string? _closed;
 
+    public static void RequireSize(int bytes, int limit)
+    {
+        if (bytes > limit)
+            throw new ProposalException(ProposalFailure.TooLarge,
+                $"the change is {bytes} bytes; the limit is {limit} bytes. Split it into smaller changes.");
+    }
+
     /// <exception cref="ProposalException">too large, too many wait, no leader, or the node stops</exception>
     public async Task<Applied> ProposeAsync(Proposal proposal, CancellationToken ct)
     {
-        if (proposal.Command.Length > options.MaxProposalBytes)
-            throw new ProposalException(ProposalFailure.TooLarge, $"the change is {proposal.Command.Length} bytes; the "
-                + $"limit is {options.MaxProposalBytes} bytes. Split it into smaller changes.");
+        RequireSize(proposal.Command.Length, options.MaxProposalBytes);
         var begin = Stopwatch.GetTimestamp();
         RaftInstruments.Waiting.Add(1);
         try

@@ -5,6 +5,8 @@ namespace Orchestrator.Raft;
 /// <summary>Settings of one member of the managers' group.</summary>
 public sealed record RaftNodeOptions
 {
+    public const int DefaultMaxProposalBytes = 8 * 1024 * 1024;
+
     public static readonly TimeSpan DefaultHeartbeat = TimeSpan.FromMilliseconds(100);
     public static readonly TimeSpan DefaultElection = TimeSpan.FromSeconds(1);
 
@@ -34,7 +36,7 @@ public sealed record RaftNodeOptions
     public TimeSpan Election { get; init; } = DefaultElection;
 
     /// <summary>Bytes of one command; larger ones are refused.</summary>
-    public int MaxProposalBytes { get; init; } = 8 * 1024 * 1024;
+    public int MaxProposalBytes { get; init; } = DefaultMaxProposalBytes;
 
     /// <summary>Commands that wait for the loop, and as many other requests; more wait in line.</summary>
     public int InboxCapacity { get; init; } = 1024;

@@ -12,7 +12,7 @@ internal sealed class StackRouteTests : RouteFixture
     [TestCase("80:8080")]
     [TestCase("{ published: 443, target: 443, mode: host }")]
     public Task A_domain_and_a_published_web_port_are_refused(string port) => RefuseAsync(
-        Stack(Site("a.test"), $"ports: [{port}]"), "is needed by the gateway, because service shop_s0 has a domain");
+        Stack(Site("a.test"), $"ports: [{port}]"), "in use by the gateway, because service shop_s0 has a domain");
 
     [Test]
     public async Task A_web_port_can_make_way_for_a_domain_but_a_port_cannot_swap_with_one()
@@ -45,7 +45,7 @@ internal sealed class StackRouteTests : RouteFixture
     {
         await DeployAsync(Secured("a.test", "pem", "a.test"));
         await DeployAsync(Secured("b.test", "pem", "a.test", "b.test"));
-        await RefuseAsync(Secured("c.test", "pem", "c.test"), "not valid for b.test, which the service has until it is updated");
+        await RefuseAsync(Secured("c.test", "pem", "c.test"), "give the secret a new name");
         await DeployAsync(Secured("c.test", "pem2", "c.test"));
         Assert.That((LabelOf("shop_s0", "domain"), LabelOf("shop_s0", "domain.certificate")), Is.EqualTo(("c.test", "shop_pem2")));
 

@@ -118,7 +118,7 @@ public sealed class ApplyTests
     {
         var objects = Secret("db", "a: x") + Deployment("web", container: container);
         await cluster.ApplyAsync(objects);
-        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, "delete secret db"), Does.Contain("still needed").And.Contain("Deployment/web"));
+        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, "delete secret db"), Does.Match("Deployment/web would become invalid|in use by the following service: web"));
         Assert.That(await cluster.OkAsync("delete -f -", objects), Is.EqualTo("secret \"db\" deleted\ndeployment.apps \"web\" deleted\n"));
     }
 
@@ -202,14 +202,13 @@ public sealed class ApplyTests
     }
 
     [Test]
-    public async Task A_record_that_fails_does_not_keep_the_later_ones_from_being_stored()
+    public async Task A_record_that_cannot_be_stored_refuses_the_whole_command()
     {
         await cluster.ApplyAsync(Object("ServiceAccount", "a"));
         var name = cluster.State.Configs.Values.Single().Name;
         await cluster.OkAsync("delete sa a");
         await cluster.OkAsync($"config create {name} -", "taken");
-        Assert.That((await cluster.RunAsync("apply -f -", Object("ServiceAccount", "a") + Claim)).ExitCode, Is.EqualTo(ExitCode.Conflict));
-        Assert.That(await cluster.ApplyAsync(Claim), Does.EndWith("unchanged\n"));
+        await cluster.RefusedAsync(ExitCode.Conflict, "apply -f -", Claim + Object("ServiceAccount", "a"));
     }
 
     [Test]

@@ -15,6 +15,7 @@ public sealed class NamespaceScopeTests
 
     private static readonly Dictionary<string, string> Reviewed = new()
     {
+        ["Deployments/ScratchCluster.cs"] = "copies the state for handlers, which scope it",
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
         ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",

@@ -64,7 +64,7 @@ public sealed class ManifestStackTests
     public async Task New_names_are_created_before_anything_is_pruned()
     {
         await cluster.OkAsync(Deploy, Deployment("old"));
-        Assert.That(await cluster.OkAsync(Deploy, Shop), Does.StartWith("Creating service name shop_web\nRemoving service shop_old\n"));
+        Assert.That(await cluster.OkAsync(Deploy, Shop), Does.StartWith("Creating service name shop_web\n").And.EndWith("Removing service shop_old\n"));
     }
 
     [TestCase("hostPath: { path: /srv/disk }")]
@@ -84,7 +84,7 @@ public sealed class ManifestStackTests
     [Test]
     public async Task Replicas_above_the_quota_of_the_same_files_change_nothing() => Assert.That(
         await cluster.RefusedAsync(ExitCode.Conflict, Deploy, Shop + Object("ResourceQuota", "q", "spec: { hard: { pods: 1 } }")),
-        Does.Contain("2 replicas are requested, and 1 tasks"));
+        Does.Contain("0 of 1 tasks in use, 2 more requested"));
 
     [Test]
     public async Task A_key_that_changes_only_its_case_is_refused_before_any_change()
@@ -204,7 +204,7 @@ public sealed class ManifestStackTests
     {
         await cluster.OkAsync(Deploy, Secret("db", "a: x, b: y"));
         await cluster.OkAsync("service create -d --no-resolve-image --name other --secret shop_db.b registry.test/app:1");
-        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, Deploy, Secret("db", "a: x")), Does.Contain("secret shop_db.b is used by service other"));
+        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, Deploy, Secret("db", "a: x")), Does.Contain("'shop_db.b' is in use by the following service: other"));
     }
 
     [TestCase("", "standard input is empty")]

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>What <c>stack deploy</c> sends, and what it says.</summary>
+/// <summary>What <c>stack deploy</c> sends and prints if the manager cannot validate a whole deployment.</summary>
 public sealed class StackDeployTests
 {
     private const string Compose = """
@@ -29,7 +29,7 @@ public sealed class StackDeployTests
     private const string Placed = """{"Tasks":1,"Placed":1}""";
 
     private static readonly string[] Reads =
-        ["GET", "POST /swarmnet/v1/admission/review", "POST /swarmnet/v1/explain/services", "POST /swarmnet/v1/services/web1/changes", "POST /swarmnet/v1/services/db1/changes"];
+        ["GET", "POST /swarmnet/v1/stacks/", "POST /swarmnet/v1/deployments/plan", "POST /swarmnet/v1/admission/review", "POST /swarmnet/v1/explain/services", "POST /swarmnet/v1/services/web1/changes", "POST /swarmnet/v1/services/db1/changes"];
 
     private FakeDaemon daemon = null!;
     private StackFolder folder = null!;
@@ -63,7 +63,7 @@ public sealed class StackDeployTests
         {
             "POST /networks/create", "POST /secrets/create", "POST /configs/create", "POST /services/create", "POST /services/create",
         }));
-        var web = JsonNode.Parse(daemon.Seen.Last().Body)!;
+        var web = JsonNode.Parse(daemon.Seen.Last(seen => seen.Path.StartsWith("/services/", StringComparison.Ordinal)).Body)!;
         var container = web["TaskTemplate"]!["ContainerSpec"]!;
         Assert.That((string)container["Secrets"]![0]!["SecretID"]!, Is.EqualTo("secret1"));
         Assert.That((string)container["Configs"]![0]!["ConfigID"]!, Is.EqualTo("config1"));
@@ -91,7 +91,7 @@ public sealed class StackDeployTests
             .On("GET /services/web1", Service("web", version: 8));
         var outcome = await folder.RunAsync("deploy -d --resolve-image never shop");
         Assert.That(outcome, Is.EqualTo(new CliOutcome(0, "Updating secret shop_token\nUpdating service shop_web (id: web1)\n", "")));
-        var sent = daemon.Seen.Last();
+        var sent = daemon.Seen.Last(seen => seen.Path.StartsWith("/services/", StringComparison.Ordinal));
         Assert.That(sent.Query, Does.StartWith("?version=8"), "services follow their secrets, so it may be another by then");
         Assert.That((string)JsonNode.Parse(sent.Body)!["TaskTemplate"]!["ContainerSpec"]!["Secrets"]![0]!["SecretID"]!, Is.EqualTo("secret2"));
     }
@@ -154,7 +154,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task What_the_files_have_no_more_goes_first_when_that_is_asked_for()
+    public async Task Prune_removes_services_that_are_not_in_the_files()
     {
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same).On("DELETE /services/old1", "");
@@ -164,7 +164,7 @@ public sealed class StackDeployTests
     [Test]
     public async Task All_errors_are_told_at_once_and_nothing_is_sent()
     {
-        folder.Files["compose.yaml"] = "services:\n  web: { image: nginx, prots: [80] }\n  db: { image: X Y, links: [web:w] }\n";
+        folder.Files["compose.yaml"] = "services:\n  web: { image: nginx, prots: [80] }\n  db: { image: X Y, cpu_shares: 2 }\n";
         var outcome = await folder.RunAsync("deploy shop");
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
         Assert.That(outcome.Error, Does.Contain("compose.yaml:3: warning: ").And.Contain("Error: 2 errors in the Compose files, so nothing was sent\n")
@@ -238,7 +238,7 @@ public sealed class StackDeployTests
         var outcome = await folder.RunAsync("deploy -d --with-registry-auth --resolve-image never shop");
         Assert.That(outcome, Is.EqualTo(new CliOutcome(
             0, "Updating service shop_db (id: db1)\nUpdating service shop_web (id: web1)\n", "")));
-        Assert.That(daemon.Seen.Last().RegistryAuth, Is.Not.Empty);
+        Assert.That(daemon.Seen.Last(seen => seen.Path.StartsWith("/services/", StringComparison.Ordinal)).RegistryAuth, Is.Not.Empty);
     }
 
     [Test]
@@ -296,7 +296,7 @@ public sealed class StackDeployTests
     {
         Deployed(status: ""","UpdateStatus":{"State":"paused","Message":"task failed"}""").On("POST /secrets/secret1/update", "")
             .On("POST /swarmnet/v1/services/web1/changes", Same).On("POST /swarmnet/v1/services/db1/changes", Same)
-            .On("GET /nodes", "[]").On("GET /tasks", "[]");
+            .On("GET /nodes", "[]").On("GET /tasks", "[]").On("POST /services/web1/update", "{}");
         var outcome = await folder.RunAsync("up --resolve-image never shop");
         Assert.That(outcome.ExitCode, Is.EqualTo(6));
         Assert.That(outcome.Error, Does.Contain("service shop_web: the update is paused: task failed"));
@@ -344,7 +344,7 @@ public sealed class StackDeployTests
             [{"ID":"config1","Spec":{"Name":"shop_page","Labels":{{{Labels}}},"Data":"{{{Convert.ToBase64String(Encoding.UTF8.GetBytes("hello"))}}}"} }]
             """);
 
-    /// <summary>All requests that may change something.</summary>
+    /// <summary>All requests that may change an object of the stack.</summary>
     private string[] Sent() =>
         [.. daemon.Seen.Select(seen => $"{seen.Method} {seen.Path}").Where(request => !Reads.Any(read => request.StartsWith(read, StringComparison.Ordinal)))];
 }

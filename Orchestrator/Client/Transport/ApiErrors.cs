@@ -10,9 +10,11 @@ internal static class ApiErrors
 
     /// <param name="target">null unless the request went over TLS</param>
     public static CliException From(
-        HttpStatusCode status, ReadOnlySpan<byte> body, string where, TlsTarget? target = null)
+        HttpStatusCode status, ReadOnlySpan<byte> body, string where, TlsTarget? target = null) =>
+        From(status, Parse(body), where, target);
+
+    public static CliException From(HttpStatusCode status, ErrorDto? error, string where, TlsTarget? target)
     {
-        var error = Parse(body);
         var message = error?.Message?.Trim() is { Length: > 0 } text
             ? text
             : $"the daemon returned status {(int)status} without an error message";

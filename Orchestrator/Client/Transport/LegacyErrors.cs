@@ -32,6 +32,10 @@ internal static class LegacyErrors
     /// <summary>An unknown route has the same code as a missing object.</summary>
     public static bool IsUnknownRoute(CliException error) => error is { Status: 404, Message: "page not found" };
 
+    /// <summary>Within a namespace, the client has replaced the error.</summary>
+    public static bool IsUnknownRoute(CliException error, ApiAddress address) =>
+        IsUnknownRoute(error) || error.Message == ApiErrors.NoNamespaces(address).Message;
+
     /// <summary>Any word of the message may be the name of a conflicting service.</summary>
     public static string[] PossibleNames(string message) => message.Split(' ', '\'', ',', ':');
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Quotas;
@@ -21,29 +22,16 @@ internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes
         return services.Aggregate(default(QuotaUsage), (sum, service) => sum + Of(state, service));
     }
 
-    public static QuotaUsage Of(StateSnapshot state, Service service) => Of(
-        state, service,
-        service.Spec.Mode.IsPerNode ? (ulong)state.Nodes.Count : state.ScaledSpecOf(service).Mode.AtOnce);
-
-    /// <summary>
-    /// Each task counts with the highest limits among the revisions in use. A paused update to lower limits would
-    /// otherwise free resources that its old tasks still have.
-    /// </summary>
-    public static QuotaUsage Of(StateSnapshot state, Service service, decimal tasks)
+    public static QuotaUsage Of(StateSnapshot state, Service service)
     {
-        var spec = service.Spec;
-        var inUse = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
-            .Select(task => (ulong?)task.Revision)
-            .Append(service.UpdateStatus is { State: UpdateState.Updating } update ? update.From : null);
-        ServiceSpec[] specs =
-        [
-            spec,
-            .. inUse.OfType<ulong>().Distinct().Select(number => state.Revision(service.Id, number)?.Spec)
-                .OfType<ServiceSpec>(),
-        ];
-        return new(tasks * specs.Max(Cpu), tasks * specs.Max(Memory), tasks, specs.Max(PortCount));
+        var specs = SpecsInUse(state, service);
+        return service.Spec.Mode.IsPerNode
+            ? Of(specs, specs.Max(spec => EligibleNodes(state, spec)))
+            : Of(specs, state.ScaledSpecOf(service).Mode.AtOnce);
     }
+
+    public static QuotaUsage Of(StateSnapshot state, Service service, decimal tasks) =>
+        Of(SpecsInUse(state, service), tasks);
 
     /// <summary>Of the main container.</summary>
     public static long CpuLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.NanoCpus ?? 0;
@@ -57,5 +45,33 @@ internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes
     private static long Memory(ServiceSpec spec) => spec.Template.Peak(
         resources => Math.Max(resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0));
 
-    private static long PortCount(ServiceSpec spec) => spec.Endpoint?.Ports.Length ?? 0;
+    /// <summary>
+    /// Each task counts with the highest limits among the revisions in use. A paused update to lower limits would
+    /// otherwise free resources that its old tasks still have. Only the current spec holds ports of the routing mesh.
+    /// </summary>
+    private static QuotaUsage Of(ServiceSpec[] specs, decimal tasks) => new(
+        tasks * specs.Max(Cpu), tasks * specs.Max(Memory), tasks,
+        PortCount(specs[0], PublishMode.Ingress) + specs.Max(spec => PortCount(spec, PublishMode.Host)));
+
+    /// <returns>the current spec first</returns>
+    private static ServiceSpec[] SpecsInUse(StateSnapshot state, Service service)
+    {
+        var inUse = state.TasksOf(service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+            .Select(task => (ulong?)task.Revision)
+            .Append(service.UpdateStatus is { State: UpdateState.Updating } update ? update.From : null);
+        return
+        [
+            service.Spec,
+            .. inUse.OfType<ulong>().Distinct().Select(number => state.Revision(service.Id, number)?.Spec)
+                .OfType<ServiceSpec>(),
+        ];
+    }
+
+    /// <summary>Includes nodes that are down or drained: they get their task back without a check.</summary>
+    private static int EligibleNodes(StateSnapshot state, ServiceSpec spec) => state.Nodes.Values.Count(
+        node => PlacementFit.Allows(node, spec) && !SecurityFilters.Excludes(spec.Restrictions, node));
+
+    private static long PortCount(ServiceSpec spec, PublishMode mode) =>
+        spec.Endpoint?.Ports.Count(port => port.Mode == mode) ?? 0;
 }

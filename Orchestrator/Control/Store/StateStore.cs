@@ -32,6 +32,9 @@ public sealed class StateStore : IStateMachine
     public static StateSnapshot? After(StateSnapshot state, Transaction transaction, out Refusal? refusal) =>
         After(state.Unscoped, state.Index + 1, transaction, out refusal);
 
+    /// <summary>Only for a scratch store, which has no log and no watchers.</summary>
+    internal void Reset(StateSnapshot state) => _current = state;
+
     internal Applied Apply(ulong index, Transaction transaction)
     {
         var begin = Stopwatch.GetTimestamp();

@@ -15,9 +15,11 @@ public static class TransactionProposals
         using var span = Spans.Start("commit");
         span?.SetTag("swarmnet.changes", transaction.Changes.Length);
         var begin = Stopwatch.GetTimestamp();
-        var applied = await proposer.ProposeAsync(
-            RecordSerializer.Serialize(transaction with { Format = Formats.Of(transaction) }), ct);
+        var applied = await proposer.ProposeAsync(transaction.ToCommand(), ct);
         StoreInstruments.Writes.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
         return applied;
     }
+
+    public static ReadOnlyMemory<byte> ToCommand(this Transaction transaction) =>
+        RecordSerializer.Serialize(transaction with { Format = Formats.Of(transaction) });
 }

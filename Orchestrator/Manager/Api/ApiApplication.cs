@@ -12,6 +12,7 @@ using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Certificates;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Containers;
+using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Events;
 using Orchestrator.Manager.Api.Gateway;
@@ -89,6 +90,7 @@ public static class ApiApplication
         new RebalanceEndpoints(context).Map(app);
         new NodeEndpoints(context).Map(app);
         new ServiceEndpoints(context).Map(app);
+        new DeploymentEndpoints(context).Map(app);
         new TaskEndpoints(context).Map(app);
         new TaskAccessEndpoints(context).Map(app);
         new ClusterImageEndpoints(context).Map(app);

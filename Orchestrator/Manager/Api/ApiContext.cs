@@ -101,7 +101,8 @@ public sealed class ApiContext : IDisposable
     /// <exception cref="ApiException">the request's namespace does not exist</exception>
     internal ManagerContext? ManagerFor(HttpContext http)
     {
-        if (Manager is not { } manager)
+        // The requests of a dry run bring their own.
+        if ((http.Features.Get<ManagerContext>() ?? Manager) is not { } manager)
             return null;
         var caller = Caller.Of(http);
         if (caller.Namespace != Namespaces.Default

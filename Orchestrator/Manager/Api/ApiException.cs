@@ -14,6 +14,8 @@ public sealed class ApiException(int status, string message, string? code = null
     /// <inheritdoc cref="ErrorDto.ConflictsWith"/>
     public IReadOnlyList<string>? ConflictsWith { get; init; }
 
+    public ErrorDto ToDto() => new() { Message = Message, Code = Code, ConflictsWith = ConflictsWith };
+
     public static ApiException Bad(string message, string? code = null) =>
         new(StatusCodes.Status400BadRequest, message, code);
 

@@ -40,6 +40,9 @@ public sealed record ManagerContext(
     /// <summary>False for the daemon's own loops, and for routes that only a cluster-wide role can grant.</summary>
     internal bool IsScoped { get; private init; }
 
+    /// <summary>The store is a scratch copy, and nothing outside of it may change.</summary>
+    internal bool IsDryRun { get; init; }
+
     /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
     internal Caller Caller { get; init; } = Caller.Local;
 
@@ -50,7 +53,7 @@ public sealed record ManagerContext(
     internal int? TlsPort { get; init; }
 
     /// <summary>By namespace: serializes writes under a quota, which would otherwise refuse each other.</summary>
-    internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; } = new(StringComparer.Ordinal);
+    internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; init; } = new(StringComparer.Ordinal);
 
     /// <summary>This manager on behalf of a request's caller.</summary>
     internal ManagerContext For(HttpContext http) => this with

@@ -16,6 +16,13 @@ internal static class ExtensionRoutes
             Response = RouteBody.Of(ExtensionJson.Wire.AdmissionReviewDto),
             Errors = [400],
         },
+        new("POST /swarmnet/v1/deployments/plan", "planDeployment", "Validate and order the requests of a deployment")
+        {
+            Description = "The requests run against a copy of the state, with the caller's permissions. Nothing is stored.",
+            Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
+            Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
+            Errors = [400],
+        },
         new("GET /swarmnet/v1/secret-drivers", "listSecretDrivers", "List the enabled secret provider plugins")
         {
             Response = RouteBody.Of(ExtensionJson.Wire.SecretDriversDto),

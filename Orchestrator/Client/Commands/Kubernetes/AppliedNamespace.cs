@@ -1,4 +1,3 @@
-using Orchestrator.Client.Commands.Access;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Kubernetes;
@@ -81,14 +80,11 @@ internal sealed class AppliedNamespace
                 throw CliException.Usage(
                     $"{KubeName.Of(one)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
                     $"at {one.Place}");
-        var result = new AppliedNamespace(state)
+        return new AppliedNamespace(state)
         {
             Step = await CheckAsync(targets, space, state, steps, ct), Records = records, Forgotten = steps.Gone,
             Uses = steps.Uses,
         };
-        if (!result.Step.IsNew)
-            await result.RequirePermissionsAsync(targets.In(space), ct);
-        return result;
     }
 
     /// <summary>Each namespace is translated alone, so the translator does not see another's claims.</summary>
@@ -135,39 +131,21 @@ internal sealed class AppliedNamespace
     /// Stores the objects last. Until then, the same command computes the same differences, so running it again
     /// completes it.
     /// </summary>
-    public static async Task SendAsync(
-        TargetNamespaces targets, IReadOnlyList<AppliedNamespace> spaces, CancellationToken ct)
+    public static async Task DeployAsync(IReadOnlyList<AppliedNamespace> spaces, bool isDryRun, CancellationToken ct)
     {
-        await targets.SendAsync([.. spaces.Select(space => space.Step)], TextWriter.Null, ct);
-        CliException? refusal = null;
-        foreach (var space in spaces)
-            foreach (var (origin, write) in space.Writes(targets.In(space.Step.Name), ct))
-                try
-                {
-                    await StackDeployment.GuardAsync(origin, write);
-                }
-                catch (CliException e) when (e.Status is not null)
-                {
-                    refusal ??= e; // the other objects are live, and "delete" needs their records
-                }
-        if (refusal is not null)
-            throw refusal;
+        var deployment = new StackDeployment(
+            [.. spaces.Select(space => space.Step)], TextWriter.Null, spaces.SelectMany(space => space.Writes()));
+        await deployment.ValidateAsync(isDryRun, ct);
+        if (!isDryRun)
+            await deployment.SendAsync(deferred: [], ct);
     }
 
     /// <summary>Adds the removal of services and service names that were not applied.</summary>
-    public AppliedNamespace AlsoRemoving(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> names) =>
-        new(State)
+    public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> names) =>
+        Step.Steps = Step.Steps with
         {
-            Step = Step with
-            {
-                Steps = Step.Steps with
-                {
-                    Removed = [.. Step.Steps.Removed.Union(services)],
-                    RemovedNames = [.. Step.Steps.RemovedNames.Union(names)],
-                },
-            },
-            Records = Records,
-            Forgotten = Forgotten,
+            Removed = [.. Step.Steps.Removed.Union(services)],
+            RemovedNames = [.. Step.Steps.RemovedNames.Union(names)],
         };
 
     /// <returns>kubectl's word for what happens to a given object</returns>
@@ -207,33 +185,28 @@ internal sealed class AppliedNamespace
             .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels))
             .Where(labels => StackNames.Of(labels) == StackNames.Applied).Select(StackNames.OriginOf).OfType<string>();
 
-    /// <summary>The managers check these when the object is stored, which is after all other changes.</summary>
-    private async Task RequirePermissionsAsync(Invocation run, CancellationToken ct)
+    private IEnumerable<StackRequest> Writes()
     {
-        var kinds = Records.Where(pair => _stored.GetValueOrDefault(pair.Key)?.Has(pair.Value) != true)
-            .Select(pair => KubeName.OfOrigin(pair.Key)?.Kind).ToHashSet();
-        await RequireAsync(KubeKind.PersistentVolume, "use", "host-mount");
-        await RequireAsync(KubeKind.ResourceQuota, "update", "namespace");
-
-        async Task RequireAsync(KubeKind kind, string verb, string target)
-        {
-            if (kinds.Contains(kind) && (await run.Api.GetIdentityAsync(null, verb, target, ct)).Allowed == false)
-                throw new CliException(
-                    ExitCode.Failed, $"applying a {kind.Name} in namespace {Step.Name} needs the permission "
-                    + $"\"{verb} {target}\", so nothing was sent", null, "Ask an administrator to apply it.");
-        }
-    }
-
-    private IEnumerable<(string Origin, Func<Task> Write)> Writes(Invocation run, CancellationToken ct)
-    {
+        var api = Step.Run.Api;
         var kind = TaskFileClient.Config;
         foreach (var (origin, record) in Records)
             if (_stored.GetValueOrDefault(origin) is not { } stored)
-                yield return (origin, () => run.Api.CreateFileAsync(kind, record, ct));
+                yield return Write("create", origin, record, ct => api.CreateFileAsync(kind, record, ct));
             else if (!stored.Has(record))
-                yield return (origin, () => run.Api.CreateFileVersionAsync(kind, stored.Config.Id, record, ct));
+                yield return Write(
+                    "rotate", origin, record, ct => api.CreateFileVersionAsync(kind, stored.Config.Id, record, ct));
         foreach (var (origin, stored) in _stored)
             if (Forgotten.Contains(origin) && !Records.ContainsKey(origin))
-                yield return (origin, () => run.Api.RemoveFileAsync(kind, stored.Config.Id, ct));
+                yield return Write("remove", origin, null, ct => api.RemoveFileAsync(kind, stored.Config.Id, ct));
+    }
+
+    private StackRequest Write(string verb, string origin, TaskFileSpecDto? record, Func<CancellationToken, Task> send)
+    {
+        var name = (_stored.GetValueOrDefault(origin)?.Config.Spec ?? record)!.Name!;
+        return new(Step.Run, $"{verb} config", name, send)
+        {
+            Subject = origin, Body = record, Phase = DeploymentPhases.Finish,
+            Explain = StackRequest.NeedsAdministrator,
+        };
     }
 }

@@ -29,8 +29,7 @@ internal static class ApplyCommand
         foreach (var given in groups)
             spaces.Add(await AppliedNamespace.PreviewApplyAsync(run, targets, given.Key, [.. given], ct));
         AppliedNamespace.RefuseSharedVolumes(spaces, manifests);
-        if (dryRun is null)
-            await AppliedNamespace.SendAsync(targets, spaces, ct);
+        await AppliedNamespace.DeployAsync(spaces, dryRun is not null, ct);
         foreach (var manifest in manifests)
         {
             var name = KubeName.Of(manifest);

@@ -46,9 +46,8 @@ internal static class DeleteCommand
         var deletions = new List<Deletion>();
         foreach (var group in groups.Distinct().GroupBy(pair => pair.Space, pair => pair.Name))
             deletions.Add(await PreviewAsync(targets, group.Key, [.. group], onlyApplied: hasFiles, ct));
-        if (dryRun is null)
-            await AppliedNamespace.SendAsync(
-                targets, [.. deletions.Select(one => one.Change).OfType<AppliedNamespace>()], ct);
+        await AppliedNamespace.DeployAsync(
+            [.. deletions.Select(one => one.Change).OfType<AppliedNamespace>()], dryRun is not null, ct);
         var exitCode = ExitCode.Ok;
         foreach (var deletion in deletions)
             foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace))
@@ -81,7 +80,7 @@ internal static class DeleteCommand
         var serviceNames = state.Names.Where(name => others.Contains(NameOf(name))).ToList();
         var change = await AppliedNamespace.PreviewDeleteAsync(
             targets, space, state, [.. applied.Select(name => name.Origin)], ct);
-        change = change.AlsoRemoving([.. workloads.Select(workload => workload.Service)], serviceNames);
+        change.AlsoRemove([.. workloads.Select(workload => workload.Service)], serviceNames);
         return new Deletion(space, names,
         [
             .. applied, .. workloads.Select(workload => workload.Name), .. serviceNames.Select(NameOf),
@@ -96,6 +95,8 @@ internal static class DeleteCommand
         CancellationToken ct)
     {
         var isFound = deletion.Found.Contains(name);
+        if (!isFound && name.Kind == KubeKind.Pod && deletion.Change is not null && !run.Has(KubectlFlags.Files))
+            isFound = await PodDeletion.TryAsync(targets.In(deletion.Space), name, dryRun is not null, ct);
         var data = name.Kind == KubeKind.Claim && deletion.Change is not null
             ? await DataNoteAsync(targets.In(deletion.Space), name, isFound, ct)
             : null;
@@ -132,9 +133,7 @@ internal static class DeleteCommand
                 + $"run: swarmnet stack rm {stack}";
         if (name.Kind == KubeKind.Service && state.Services.Any(service => service.Spec.Name == name.Name))
             return $"To remove the swarmnet service of that name with its tasks: swarmnet service rm {name.Name}";
-        return name.Kind == KubeKind.Pod
-            ? "The pods of a workload cannot be deleted one by one. Replace all: swarmnet rollout restart KIND/NAME"
-            : null;
+        return name.Kind == KubeKind.Pod ? "List the pods: swarmnet get pods" : null;
     }
 
     /// <summary>Unlike kubectl, this deletes nothing that the command does not name.</summary>

@@ -42,9 +42,15 @@ internal static class TaskFileClient
 
     public static Task<TaskFileCreateResponseDto> CreateFileVersionAsync(
         this ApiClient api, ArgumentKind kind, string name, TaskFileSpecDto spec, CancellationToken ct) =>
+        api.CreateFileVersionAsync(kind, name, spec, deferred: null, ct);
+
+    /// <param name="deferred">comma-separated names of services that keep their version</param>
+    public static Task<TaskFileCreateResponseDto> CreateFileVersionAsync(
+        this ApiClient api, ArgumentKind kind, string name, TaskFileSpecDto spec, string? deferred,
+        CancellationToken ct) =>
         api.PostAsync(
-            PathOf(kind, name, "/versions"), ApiBody.Of(spec, WireJson.Default.TaskFileSpecDto),
-            WireJson.Default.TaskFileCreateResponseDto, ct);
+            ApiQuery.With(PathOf(kind, name, "/versions"), ("deferred", deferred)),
+            ApiBody.Of(spec, WireJson.Default.TaskFileSpecDto), WireJson.Default.TaskFileCreateResponseDto, ct);
 
     /// <param name="version">null: the previous version</param>
     public static Task<TaskFileCreateResponseDto> RollBackFileAsync(
@@ -52,9 +58,6 @@ internal static class TaskFileClient
         api.PostAsync(
             ApiQuery.With(PathOf(kind, name, "/rollback"), ("to", version is { } to ? Invariantly.Text(to) : null)),
             body: null, WireJson.Default.TaskFileCreateResponseDto, ct);
-
-    public static Task<SecretDriversDto> ListSecretDriversAsync(this ApiClient api, CancellationToken ct) =>
-        api.GetAsync("/swarmnet/v1/secret-drivers", () => ExtensionJson.Wire.SecretDriversDto, ct);
 
     public static JsonNode? ToJson(IReadOnlyList<FileVersionDto> value) =>
         JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListFileVersionDto);

@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Deploys a stack from Kubernetes manifests, which may span several namespaces.</summary>
 internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IReadOnlyList<NamespaceStep> spaces)
 {
-    /// <summary>Checks all namespaces, and changes nothing.</summary>
+    /// <summary>Reads all namespaces, and changes nothing.</summary>
     public static async Task<ManifestStack> PreviewAsync(
         Invocation run, InputFiles files, bool prunes, CancellationToken ct)
     {
@@ -16,20 +16,12 @@ internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IR
         if (run.Has(ComposeFiles.Profiles))
             throw CliException.Usage($"{ComposeFiles.Profiles} applies only to Compose files, not to manifests");
         var targets = await TargetNamespaces.ReadAsync(run, ct);
-        var spaces = new List<NamespaceStep>();
-        foreach (var space in ManifestFiles.Plan(run, stack, targets.Current, manifests).Namespaces)
-        {
-            var plan = space.Stack with { IsFromManifests = true };
-            var state = await targets.ReadStateAsync(space.Namespace, space.IsDefined, ct);
-            state = await state.CompareSecretsAsync(targets.In(space.Namespace), plan, ct);
-            spaces.Add(await targets.CheckAsync(
-                space.Namespace, space.Quota, plan, state, StackSteps.Between(plan, state, prunes), ct));
-        }
-        return new ManifestStack(run, targets, spaces);
+        return new ManifestStack(run, targets, await ManifestSteps.MakeAsync(targets, stack, manifests, prunes, ct));
     }
 
-    public int ShowDifferences()
+    public async Task<int> DiffAsync(CancellationToken ct)
     {
+        await new StackDeployment(spaces, run.Out).ValidateAsync(isPreview: true, ct);
         if (spaces.All(space => space.IsEmpty))
         {
             StackDifferences.Write(run.Out, new StackSteps());
@@ -51,9 +43,11 @@ internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IR
 
     public async Task<int> DeployAsync(CancellationToken ct)
     {
+        var deployment = new StackDeployment(spaces, run.Out);
+        await deployment.ValidateAsync(isPreview: false, ct);
         if (spaces.All(space => space.IsEmpty && !space.Steps.Services.Any(step => step.IsSent)))
             run.Error.WriteLine(StackDeploy.UpToDate);
-        await targets.SendAsync([.. spaces.Select(WithoutLateRemovals)], run.Out, ct);
+        await deployment.SendAsync([.. spaces.Where(RemovesFilesLate)], ct);
         await run.Out.FlushAsync(ct);
         var deployed = spaces.Where(space => !space.Steps.Services.IsEmpty).ToList();
         foreach (var name in deployed.Select(space => space.Name).Where(name => name != targets.Current))
@@ -74,7 +68,7 @@ internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IR
                 if (exitCode != ExitCode.Ok)
                     return exitCode;
                 if (RemovesFilesLate(space))
-                    await new StackDeployment(own, space.Steps, run.Out).RemoveFilesAsync(ct);
+                    await deployment.RemoveFilesAsync(space, ct);
             }
             catch (CliException e)
             {
@@ -86,8 +80,4 @@ internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IR
 
     /// <summary>An update keeps the secrets and configs that it would fall back to until it has completed.</summary>
     private bool RemovesFilesLate(NamespaceStep space) => !run.IsOn("--detach") && !space.Steps.Services.IsEmpty;
-
-    private NamespaceStep WithoutLateRemovals(NamespaceStep space) => RemovesFilesLate(space)
-        ? space with { Steps = space.Steps with { RemovedSecrets = [], RemovedConfigs = [] } }
-        : space;
 }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Where a plan does not go with what the cluster has. Pure.</summary>
+/// <summary>Checks ownership and external objects, which only the files define. Pure.</summary>
 internal static class StackConflicts
 {
     /// <param name="steps">between these two</param>
@@ -19,25 +19,6 @@ internal static class StackConflicts
         .. Services(plan, state),
         .. Names(plan, steps),
     ];
-
-    /// <summary>One line for each secret or config that is to be removed although a service would still use it.
-    /// </summary>
-    public static IReadOnlyList<string> FilesInUse(StackState state, StackSteps steps)
-    {
-        var specs = steps.SpecsAfter(state).ToList();
-        return
-        [
-            .. InUse("secret", steps.RemovedSecrets, (spec, name) => spec.UsesSecret(name)),
-            .. InUse("config", steps.RemovedConfigs, (spec, name) => spec.ConfigNames().Contains(name)),
-        ];
-
-        IEnumerable<string> InUse(
-            string kind, IEnumerable<TaskFileDto> files, Func<ServiceSpecDto, string, bool> uses) =>
-            from file in files
-            let users = specs.Where(spec => uses(spec, file.Spec.Name!)).ToList()
-            where users.Count > 0
-            select $"{StackNames.OriginOf(file.Spec.Labels)}: {kind} {file.Spec.Name} is used by {Describe(users)}";
-    }
 
     public static string Describe(IEnumerable<ServiceSpecDto> users) => string.Join(", ", users
         .Select(spec => StackNames.OriginOf(spec.Labels) ?? $"service {spec.Name}").Order(StringComparer.Ordinal));
@@ -69,23 +50,8 @@ internal static class StackConflicts
         "If you intend that, first delete the workload, which keeps its data: swarmnet service rm "
         + string.Join(' ', services.Select(spec => spec.Name)));
 
-    public static ComposeProblem Error(PlannedService service, string text) =>
-        Error(service.Place, $"{StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}"}: {text}");
-
-    /// <summary>The services that wait for one that does not change, or for each other.</summary>
-    /// <param name="steps">with the managers' responses</param>
-    public static IEnumerable<ComposeProblem> Deadlocks(StackPlan plan, StackSteps steps)
-    {
-        var applied = steps.Services.Where(step => step.InTheWay is null && step.IsChange).Select(step => step.Name)
-            .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        while (steps.Services.FirstOrDefault(step =>
-            !applied.Contains(step.Name) && step.WaitsFor.Any(applied.Contains)) is { } next)
-            applied.Add(next.Name);
-        return plan.Services.Zip(steps.Services, (planned, step) => (planned, step))
-            .Where(pair => pair.step.InTheWay is not null && !applied.Contains(pair.step.Name))
-            .Select(pair => Error(pair.planned, pair.step.InTheWay!));
-    }
+    public static string SubjectOf(PlannedService service) =>
+        StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}";
 
     private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
     {

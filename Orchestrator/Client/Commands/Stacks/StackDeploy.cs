@@ -48,44 +48,44 @@ internal static class StackDeploy
     private static System.CommandLine.Option PruneFlag => Flag.Switch(
         Prune, "Remove services of the stack that are not in the files; with manifests, also secrets and configs");
 
-    private static async Task<StackSteps> PreviewAsync(
-        Invocation run, InputFiles files, bool builds, CancellationToken ct)
-    {
-        var space = builds ? await StackBuild.NamespaceAsync(run, ct) : "";
-        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds, space);
-        if (builds)
-            await StackBuild.RunAsync(run, plan, ct);
-        return await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
-    }
+    private static Task<int> DiffAsync(Invocation run, CancellationToken ct) =>
+        RunAsync(run, isPreview: true, builds: false, ct);
 
-    private static async Task<int> DiffAsync(Invocation run, CancellationToken ct)
+    private static Task<int> DeployAsync(Invocation run, CancellationToken ct)
     {
-        var files = ComposeFiles.Of(run);
-        if (ManifestFiles.AreNamed(files))
-            return (await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct)).ShowDifferences();
-        var steps = await PreviewAsync(run, files, builds: false, ct);
-        StackDifferences.Write(run.Out, steps);
-        return steps.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
-    }
-
-    private static async Task<int> DeployAsync(Invocation run, CancellationToken ct)
-    {
-        var timeout = ConvergenceOptions.Timeout(run);
         var builds = run.IsOn(StackBuild.FlagName);
         if (builds && run.IsOn(OnlyTell))
             throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {OnlyTell}");
-        if (run.IsOn(OnlyTell))
-            return await DiffAsync(run, ct);
+        return RunAsync(run, run.IsOn(OnlyTell), builds, ct);
+    }
+
+    private static async Task<int> RunAsync(Invocation run, bool isPreview, bool builds, CancellationToken ct)
+    {
+        var timeout = isPreview ? null : ConvergenceOptions.Timeout(run);
         var files = ComposeFiles.Of(run);
         if (ManifestFiles.AreNamed(files))
-            return builds
-                ? throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests")
-                : await (await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct)).DeployAsync(ct);
-        var steps = await PreviewAsync(run, files, builds, ct);
+        {
+            if (builds)
+                throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
+            var stack = await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct);
+            return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(ct);
+        }
+        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds, "");
+        using var images = await StackBuild.PrepareAsync(run, plan, builds, ct);
+        var space = await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
+        var deployment = new StackDeployment([space], run.Out);
+        await deployment.ValidateAsync(isPreview, ct);
+        var steps = space.Steps;
+        if (isPreview)
+        {
+            StackDifferences.Write(run.Out, steps);
+            return steps.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
+        }
+        await images.PushAsync(ct);
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
             run.Error.WriteLine(UpToDate);
         DeletedMounts.Warn(run, steps);
-        await new StackDeployment(run, steps, run.Out).SendAsync(ct);
+        await deployment.SendAsync(deferred: [], ct);
         await run.Out.FlushAsync(ct);
         return await WaitAsync(run, steps, timeout, ct);
     }
@@ -100,6 +100,8 @@ internal static class StackDeploy
                 steps.Services.Select(step => step.Name),
                 steps.Services.Where(step => !step.IsSent).Select(step => step.Name).ToHashSet(StringComparer.Ordinal),
                 run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+        if (exitCode == ExitCode.Ok && !run.IsOn("--detach"))
+            await StackPaths.WarnOfUnappliedFilesAsync(run, steps, ct);
         if (exitCode == ExitCode.Ok)
             await ServiceUrls.ReportAsync(run, steps.Services.Select(step => step.Wanted), service: null, ct);
         return exitCode;

@@ -34,8 +34,7 @@ internal static class StackDifferences
         foreach (var step in steps.Services.Where(step => step.IsChange))
         {
             Write(output, step);
-            foreach (var warning in (step.Change?.Warnings ?? step.Placement?.Warnings ?? [])
-                .Concat(step.PluginWarnings))
+            foreach (var warning in step.Warnings)
                 output.WriteLine($"    warning: {warning}");
         }
         output.WriteLine(Sum(steps));
@@ -92,16 +91,18 @@ internal static class StackDifferences
         }
         if (step.Change is not { } change)
         {
-            output.WriteLine($"{Changed} service {step.Name}: must wait for another service: {step.InTheWay}");
+            output.WriteLine($"{Changed} service {step.Name}: depends on other changes: {step.InTheWay}");
             return;
         }
         output.WriteLine($"{Changed} service {step.Name}: {Replaced(change)}");
+        if (step.Resumes)
+            output.WriteLine("    the paused update would resume");
         foreach (var field in change.Changes)
             output.WriteLine($"    {SpecChanges.Line(field)}");
     }
 
     private static string Waits(ServiceStep step) =>
-        step.InTheWay is { } why ? $", which must wait for another service: {why}"
+        step.InTheWay is { } why ? $", which depends on other changes: {why}"
             : step.Placement is not { } plan ? ""
             : plan.Placed == plan.Tasks ? $", {DecisionText.Count(plan.Tasks, "task")}"
             : $", {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} can be scheduled now: {plan.Next.Reason}";

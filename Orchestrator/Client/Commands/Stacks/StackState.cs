@@ -23,12 +23,6 @@ internal sealed record StackState
 
     public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
 
-    /// <summary>
-    /// Null unless the namespace is still to be created. The managers then check its services in another namespace,
-    /// which has services of these names.
-    /// </summary>
-    public IReadOnlySet<string>? ForeignServices { get; init; }
-
     /// <summary>Names of the secrets that hold something else than the plan has for them.</summary>
     public IReadOnlySet<string> OtherSecrets { get; init; } = ImmutableHashSet<string>.Empty;
 
@@ -59,16 +53,11 @@ internal sealed record StackState
         Secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct),
     };
 
-    /// <param name="other">in the namespace in which the services are checked</param>
+    /// <param name="other">in a namespace that exists</param>
     public static async Task<StackState> OfNewNamespaceAsync(Invocation other, CancellationToken ct)
     {
         await RequireNamesAsync(other, ct);
-        var services = await other.Api.ListServicesAsync(null, withStatus: false, ct);
-        return new StackState
-        {
-            ForeignServices =
-                services.Select(service => service.Spec.Name ?? "").ToHashSet(StringComparer.OrdinalIgnoreCase),
-        };
+        return new StackState();
     }
 
     public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>
@@ -82,10 +71,9 @@ internal sealed record StackState
         {
             return await run.Api.ListVisibleServiceNamesAsync(filters, ct);
         }
-        catch (CliException e)
-            when (e is { Status: null, ExitCode: ExitCode.Failed } && run.Address.Namespace is not null)
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, run.Address))
         {
-            return []; // within a namespace, an unknown route has no status
+            return [];
         }
     }
 

@@ -1,5 +1,7 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -108,9 +110,21 @@ internal sealed record StackSteps
         ];
     }
 
-    /// <summary>The specs of all services of the state once these steps are done.</summary>
-    public IEnumerable<ServiceSpecDto> SpecsAfter(StackState state) => Services.Select(step => step.Wanted)
-        .UnionBy(state.Services.Except(Removed).Select(service => service.Spec), spec => spec.Name);
+    /// <summary>
+    /// The pruned services whose data gets a new writer, as after a rename. They are removed first, so that an
+    /// interrupted deployment does not leave both running.
+    /// </summary>
+    public ImmutableArray<ServiceDto> ReplacedWriters()
+    {
+        var gained = Services.SelectMany(step => Written(step.Wanted).Except(Written(step.Before?.Spec))).ToHashSet();
+        return Removed.RemoveAll(service => !gained.Overlaps(Written(service.Spec)));
+
+        static IEnumerable<string> Written(ServiceSpecDto? spec) =>
+            from mount in spec?.Mounts() ?? []
+            where mount is { ReadOnly: false, Source.Length: > 0 }
+                && mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver
+            select mount.Source!.TrimEnd('/');
+    }
 
     private static ImmutableArray<FileStep> Files(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there,
@@ -163,7 +177,10 @@ internal sealed record StackSteps
                 Pod = wanted.TaskTemplate.Pod ?? (before?.Spec.TaskTemplate?.Pod is null ? null : new PodDto()),
             },
         };
-        return new(spec, before);
+        return new(spec, before)
+        {
+            Resumes = before?.UpdateStatus is { State: "paused" or "rollback_paused", Canary: null or 0 },
+        };
     }
 }
 
@@ -202,18 +219,24 @@ internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
     /// <summary>Where the tasks of a new one would go; null when the managers did not say.</summary>
     public PlacementPlanDto? Placement { get; init; }
 
-    /// <summary>Why they did not: another service of the stack has what this one is to get.</summary>
+    /// <summary>An older manager's refusal of the preview, which other changes of the stack may resolve.</summary>
     public string? InTheWay { get; init; }
 
-    /// <summary>The services that <see cref="InTheWay"/> is about.</summary>
-    public ImmutableArray<string> WaitsFor { get; init; } = [];
+    public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    public IReadOnlyList<string> PluginWarnings { get; init; } = [];
+    /// <summary>A failure has paused the service's update, and the deployment retries it.</summary>
+    public bool Resumes { get; init; }
 
     public string Name => Wanted.Name ?? "";
 
-    public bool IsChange => Change is not { Changes.Count: 0 };
+    public IEnumerable<string> AwaitedJobs => (Wanted.Labels?.GetValueOrDefault(ServiceOptions.DependsOn.Label) ?? "")
+        .Split(',', StringSplitOptions.TrimEntries).Select(dependency => dependency.Split(':'))
+        .Where(parts => parts is [_, "completed"]).Select(parts => parts[0]);
 
-    /// <summary>Other credentials are no change that anybody sees, and have to be sent.</summary>
-    public bool IsSent => IsChange || RegistryAuth is not null;
+    public bool IsChange => Resumes || Change is not { Changes.Count: 0 };
+
+    /// <summary>The service is sent even if its spec is unchanged. Stored credentials cannot be compared.</summary>
+    public bool IsForced => Resumes || RegistryAuth is not null;
+
+    public bool IsSent => IsChange || IsForced;
 }

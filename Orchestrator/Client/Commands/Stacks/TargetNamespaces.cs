@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Access;
-using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Client.Transport;
 
@@ -55,47 +54,12 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
         };
         if (StackConflicts.Rebound(steps).ToList() is [_, ..] rebound)
             throw In(name).Hints.Apply(StackConflicts.OtherData(rebound));
-        var replicas = Replicas(steps.SpecsAfter(state));
-        if ((change.Tasks ?? stored.Tasks) is >= 0 and var limit && replicas > limit
-            && replicas > Replicas(state.Services.Select(service => service.Spec)))
-            throw new CliException(
-                ExitCode.Conflict, $"the quota of namespace {name} would be exceeded, so nothing was sent",
-                $"{Invariantly.Text((ulong)replicas)} replicas are requested, and {Invariantly.Text((ulong)limit)} "
-                + "tasks are allowed");
-        steps = await StackPreview.CheckAsync(
-            In(Exists(name) ? name : Default), plan, state, steps, Exists(name) ? null : name, ct);
-        return new NamespaceStep(name, !Exists(name), change == new QuotaDto() ? null : change, steps);
+        steps = await StackPreview.CheckAsync(In(Exists(name) ? name : Default), plan, state, steps, ct);
+        return new NamespaceStep(In(name), plan, steps)
+        {
+            Name = name, IsNew = !Exists(name), Quota = change == new QuotaDto() ? null : change,
+        };
 
         static long? Changed(long? wanted, long? limit) => wanted == (limit ?? -1) ? null : wanted;
-
-        static decimal Replicas(IEnumerable<ServiceSpecDto> specs) =>
-            specs.Sum(spec => (decimal)(AutoscaledService.PolicyOf(spec)?.Clamp(CountOf(spec)) ?? CountOf(spec)));
-
-        static ulong CountOf(ServiceSpecDto spec) => spec.Mode?.Replicated?.Replicas ?? 0;
     }
-
-    /// <summary>Creates the namespaces and sets their quotas, and then deploys into each.</summary>
-    public async Task SendAsync(IReadOnlyList<NamespaceStep> spaces, TextWriter log, CancellationToken ct)
-    {
-        foreach (var space in spaces.Where(space => space.IsNew || space.Quota is not null))
-        {
-            log.WriteLine($"{(space.IsNew ? "Creating" : "Updating the quota of")} namespace {space.Name}");
-            var request = new NamespaceDto { Name = space.Name, Quota = space.Quota ?? new QuotaDto() };
-            await StackDeployment.GuardAsync($"namespace {space.Name}", () => space.IsNew
-                ? In(Default).Api.CreateNamespaceAsync(request, ct)
-                : In(space.Name).Api.UpdateNamespaceAsync(request, ct));
-        }
-        foreach (var space in spaces)
-        {
-            if (spaces.Count > 1 && !space.Steps.IsEmpty)
-                log.WriteLine($"Namespace {space.Name}:");
-            await new StackDeployment(In(space.Name), space.Steps, log).SendAsync(ct);
-        }
-    }
-}
-
-/// <param name="Quota">only the limits that change; null if none does</param>
-internal sealed record NamespaceStep(string Name, bool IsNew, QuotaDto? Quota, StackSteps Steps)
-{
-    public bool IsEmpty => !IsNew && Quota is null && Steps.IsEmpty;
 }

@@ -104,7 +104,8 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
 
     private string ResultOf(HttpContext http, AuditTarget target, int status, bool isAnonymous)
     {
-        if (status is 401 or 403 || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths)))
+        if (status is 401 or 403 || target.IsDenied
+            || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths)))
             return AuditEntry.Denied;
         if (IsSession(http, status))
             return AuditEntry.Started;

@@ -32,8 +32,17 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
     /// <summary>The request failed although its status says otherwise.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <summary>A part of the request was denied, although its status says otherwise.</summary>
+    public bool IsDenied { get; private set; }
+
     /// <inheritdoc cref="HasFailed"/>
     public static void Fail(HttpContext http) => http.Features.Get<AuditTarget>()?.HasFailed = true;
+
+    public void Deny(string name)
+    {
+        Name = name;
+        IsDenied = true;
+    }
 
     public void Hijacked()
     {

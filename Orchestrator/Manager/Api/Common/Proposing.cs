@@ -18,7 +18,11 @@ internal static class Proposing
         this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
     {
         ClusterLevel.RequireKinds(manager, changes);
-        return ProposeAsync(manager.Proposer, Transaction.Of(changes) with { At = manager.Time.GetUtcNow() }, ct);
+        var transaction = Transaction.Of(changes) with { At = manager.Time.GetUtcNow() };
+        // A dry run must not appear in the metrics and traces of commits.
+        return manager.IsDryRun
+            ? manager.Proposer.ProposeAsync(transaction.ToCommand(), ct).AsTask()
+            : ProposeAsync(manager.Proposer, transaction, ct);
     }
 
     /// <summary>Decides again on the newest state until the decision is accepted.</summary>
@@ -28,7 +32,7 @@ internal static class Proposing
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = Attempts)
     {
-        var reviews = new PluginReviews(manager);
+        var reviews = new PluginReviews(manager, manager.IsDryRun);
         for (var round = 0; round < Attempts; round++)
         {
             var pending = await InTurnAsync(manager, decide, reviews, attempts, ct);

@@ -17,10 +17,10 @@ internal static class RequestBody
     /// <summary>Bytes; a longer body needs a permit from <see cref="RequestBodyLimiter"/>.</summary>
     public const int Small = 64 * 1024;
 
-    public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type) where T : class
+    public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type, int limit = Limit) where T : class
     {
-        if (http.Request.ContentLength > Limit)
-            throw TooLarge();
+        if (http.Request.ContentLength > limit)
+            throw TooLarge(limit);
         using var place = http.Features.GetRequiredFeature<RequestBodyLimiter>()
             .None(http.Features.Get<UserSession>()?.Principal.Name);
         var reader = http.Request.BodyReader;
@@ -31,8 +31,8 @@ internal static class RequestBody
             var consumed = read.Buffer.End;
             try
             {
-                if (read.Buffer.Length > Limit)
-                    throw TooLarge();
+                if (read.Buffer.Length > limit)
+                    throw TooLarge(limit);
                 if (read.IsCompleted)
                 {
                     var body = Parse(read.Buffer, type);
@@ -50,7 +50,7 @@ internal static class RequestBody
         }
     }
 
-    private static T Parse<T>(ReadOnlySequence<byte> body, JsonTypeInfo<T> type) where T : class
+    public static T Parse<T>(ReadOnlySequence<byte> body, JsonTypeInfo<T> type) where T : class
     {
         if (body.IsEmpty)
             throw ApiException.Bad("invalid JSON: the request has no body");
@@ -83,6 +83,6 @@ internal static class RequestBody
             : $"invalid JSON: expected an object ({place})";
     }
 
-    private static ApiException TooLarge() => new(
-        StatusCodes.Status413PayloadTooLarge, $"the request body is larger than the limit of {Limit} bytes");
+    private static ApiException TooLarge(int limit) => new(
+        StatusCodes.Status413PayloadTooLarge, $"the request body is larger than the limit of {limit} bytes");
 }

@@ -66,11 +66,8 @@ internal static class Respond
     public static Task ErrorAsync(HttpContext http, int status, string message) =>
         ErrorAsync(http, new ApiException(status, message));
 
-    public static Task ErrorAsync(HttpContext http, ApiException error)
-    {
-        var body = new ErrorDto { Message = error.Message, Code = error.Code, ConflictsWith = error.ConflictsWith };
-        return JsonAsync(http, error.Status, body, WireJson.Default.ErrorDto);
-    }
+    public static Task ErrorAsync(HttpContext http, ApiException error) =>
+        JsonAsync(http, error.Status, error.ToDto(), WireJson.Default.ErrorDto);
 
     public static Task EmptyAsync(HttpContext http, int status = StatusCodes.Status200OK)
     {

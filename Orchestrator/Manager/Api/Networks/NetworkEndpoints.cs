@@ -85,6 +85,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
         if (NetworkMapper.IsOfOneEngine(network))
             NetworkPrivileges.RequireEngine(Caller.Of(http));
+        if (NetworkMapper.IsOfOneEngine(network) && context.ManagerFor(http) is { IsDryRun: true })
+            throw ApiException.Bad("a deployment cannot create a network of one engine: set Scope to swarm");
         if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
             throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
                 + "or use an overlay network");
@@ -125,7 +127,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
         // The caller's next command may be `docker run --network`.
         if (spec is { Attachable: true, Driver: NetworkSpec.Overlay } && context.Node.Networks is { } engine
-            && !await engine.WaitForAsync(id, manager.Time, ct))
+            && !manager.IsDryRun && !await engine.WaitForAsync(id, manager.Time, ct))
             warning += (warning.Length > 0 ? "; " : "")
                 + "this host's Docker engine does not have the network yet: run 'swarmnet doctor'";
         return new NetworkCreateResponseDto { Id = id.Value, Warning = warning };

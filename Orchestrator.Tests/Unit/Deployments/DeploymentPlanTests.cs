@@ -1,0 +1,99 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Certificates;
+using static Orchestrator.Tests.Support.Builders.TestUsers;
+using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
+
+namespace Orchestrator.Tests.Unit.Deployments;
+
+public sealed class DeploymentPlanTests
+{
+    private const string Route = "/swarmnet/v1/deployments/plan";
+    private const string Site = "deploy: { labels: { swarmnet.domain: a.test } }";
+
+    private DeploymentRig _rig = null!;
+
+    [SetUp]
+    public async Task StartAsync() => _rig = await DeploymentRig.StartAsync("""{"Tasks":6}""");
+
+    [TearDown]
+    public async Task StopAsync() => await _rig.DisposeAsync();
+
+    [TestCase("ports: ['8000:80']")]
+    [TestCase(Site)]
+    [TestCase("deploy: { replicas: 4 }")]
+    [TestCase("volumes: ['data:/data']")]
+    public async Task Only_the_service_that_holds_a_needed_resource_is_pruned_early(string resource)
+    {
+        await _rig.OkAsync(Deploy, Compose("a:", $"old: {resource}", "z:") + "volumes: { data: {} }");
+        var lines = await _rig.OkAsync(Deploy, Compose($"new: {resource}") + "volumes: { data: {} }");
+        Assert.That(lines[..2], Is.EqualTo((string[])["Removing service shop_old", "Creating service shop_new"]));
+        Assert.That(lines[2..], Is.EquivalentTo((string[])["Removing service shop_a", "Removing service shop_z"]));
+    }
+
+    [Test]
+    public async Task A_service_grows_after_another_has_shrunk_and_pruning_is_last([Values] bool isOlder)
+    {
+        _rig.IsOlder = isOlder;
+        await _rig.OkAsync(Deploy, Compose("a:", "b: deploy: { replicas: 4 }", "old:"));
+        Assert.That(await _rig.OkAsync(Deploy, Compose("a: deploy: { replicas: 4 }", "b:")),
+            Is.EqualTo((string[])["Updating service shop_b", "Updating service shop_a", "Removing service shop_old"]));
+    }
+
+    [Test]
+    public async Task An_older_manager_deploys_labels_that_need_new_objects()
+    {
+        _rig.IsOlder = true;
+        await _rig.OkAsync(Deploy, Compose($"old: {Site}", "api: deploy: { labels: { swarmnet.http.port: '80' } }"));
+        var file = Compose("new: deploy: { labels: { swarmnet.domain: a.test, swarmnet.domain.certificate: pem } }")
+            + $"secrets: {{ pem: {{ content: \"{TestAuthority.Bundle("a.test").ReplaceLineEndings("\\n")}\" }} }}";
+        Assert.That(await _rig.OkAsync(Deploy, file), Has.Member("Creating service shop_new"));
+        await _rig.OkAsync(Diff, file);
+    }
+
+    [Test]
+    public async Task A_role_that_may_only_plan_still_sees_the_differences()
+    {
+        await _rig.Host.CreateRoleAsync("review", "plan:service");
+        _rig.User = await _rig.Host.CreateUserAsync("ann", "viewer:blue", "review:blue");
+        var outcome = await _rig.RunAsync(Diff, Compose("web:"));
+        Assert.That(outcome.Out, Does.Contain("+ service shop_web"), outcome.Error);
+        Assert.That(outcome.Error, Does.Contain("your roles do not allow this deployment"));
+    }
+
+    [Test]
+    public async Task A_global_service_counts_against_the_quota_only_on_eligible_nodes()
+    {
+        await _rig.Host.ApplyAsync(Change.Create(ApiHost.SampleNode("node2", "node2")));
+        await _rig.OkAsync(Deploy, Stack("node.hostname==node2"));
+        await _rig.OkAsync(Deploy, Stack("node.hostname==manager1"));
+        Assert.That((await _rig.RunAsync(Deploy, Stack(""))).Error, Does.Contain("6 of 6 tasks in use, 1 more requested"));
+
+        static string Stack(string constraint) =>
+            Compose("a: deploy: { replicas: 5 }", $"b: deploy: {{ mode: global, placement: {{ constraints: [{constraint}] }} }}");
+    }
+
+    [TestCase("""{"Action":"update service","Namespace":"default","Name":"web","Body":{},"Optional":true}""", 403)]
+    [TestCase("""{"Action":"update service","Name":"web","Body":{}}""", 404)]
+    [TestCase("""{"Action":"remove node","Name":"manager1"}""", 400)]
+    [TestCase("""{"Action":"create service","Body":7}""", 400)]
+    [TestCase("""{"Action":"create secret"}""", 400)]
+    public async Task Each_request_is_checked_as_on_its_own_route(string request, int status)
+    {
+        await _rig.Host.CreateServiceAsync("web");
+        var user = await _rig.Host.CreateUserAsync("ann", "deployer:blue");
+        var result = Expect(200, await user.PostAsync(Route, $$"""{"Requests":[{{request}}]}""")).Json["Results"]![0]!;
+        Assert.That((int?)result["Status"], Is.EqualTo(status));
+        Assert.That(result["Change"], Is.Null);
+    }
+
+    [TestCase("null"), TestCase("""{"Phase":"x"}"""), TestCase("""{"After":[0]}"""), TestCase("""{"Namespace":"*"}""")]
+    public async Task A_malformed_request_is_rejected(string request) =>
+        Expect(400, await _rig.Host.PostAsync(Route, $$"""{"Requests":[{{request}}]}"""));
+
+    [Test]
+    public async Task A_validation_does_not_reach_the_engine()
+    {
+        var response = await _rig.Host.PostAsync(Route, """{"Requests":[{"Action":"create network","Body":{"Name":"n","Driver":"bridge"}}]}""");
+        Assert.That(response.Body, Does.Contain("cannot create a network of one engine"));
+    }
+}

@@ -1,0 +1,41 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+internal static class DeploymentClient
+{
+    /// <summary>With this parameter, an update resumes a paused rollout and never promotes a canary.</summary>
+    public const string DeployParameter = "deploy";
+
+    /// <returns>null if the deployment exceeds <see cref="DeploymentDto.MaxBytes"/></returns>
+    public static async Task<DeploymentPlanDto?> PlanDeploymentAsync(
+        this ApiClient api, DeploymentDto deployment, CancellationToken ct)
+    {
+        var body = ApiBody.Of(deployment, DeploymentJson.Wire.DeploymentDto);
+        return body.Json.Length > DeploymentDto.MaxBytes
+            ? null
+            : await api.PostAsync("/swarmnet/v1/deployments/plan", body, DeploymentJson.Wire.DeploymentPlanDto, ct);
+    }
+
+    public static Task<ServiceUpdateResponseDto> DeployServiceAsync(
+        this ApiClient api, ServiceDto service, string? registryAuth, CancellationToken ct) => api.PostAsync(
+        ApiQuery.With(
+            ApiQuery.Path("services", service.Id, "/update"), ApiQuery.Version(service.Version.Index),
+            (DeployParameter, "true")),
+        ApiBody.Of(service.Spec, WireJson.Default.ServiceSpecDto) with { RegistryAuth = registryAuth },
+        WireJson.Default.ServiceUpdateResponseDto, ct);
+
+    public static JsonElement? ToJson(object? body) => body switch
+    {
+        null => null,
+        ServiceSpecDto spec => JsonSerializer.SerializeToElement(spec, WireJson.Default.ServiceSpecDto),
+        TaskFileSpecDto file => JsonSerializer.SerializeToElement(file, WireJson.Default.TaskFileSpecDto),
+        NetworkCreateDto network => JsonSerializer.SerializeToElement(network, WireJson.Default.NetworkCreateDto),
+        ServiceNameSpecDto name => JsonSerializer.SerializeToElement(name, ServiceNameJson.Wire.ServiceNameSpecDto),
+        NamespaceDto space => JsonSerializer.SerializeToElement(space, AccessJson.Wire.NamespaceDto),
+        PathBindRequestDto paths => JsonSerializer.SerializeToElement(paths, PathJson.Wire.PathBindRequestDto),
+        _ => throw new UnreachableException(),
+    };
+}

@@ -1,0 +1,92 @@
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>The requests for the secrets, or for the configs, of one namespace.</summary>
+internal sealed class FileRequests(
+    NamespaceStep space, ArgumentKind kind, ImmutableArray<FileStep> files, TextWriter log)
+{
+    private readonly Dictionary<string, string> _ids = new(FileIds.Before(files), StringComparer.Ordinal);
+
+    /// <summary>By name, as of the requests that have been sent.</summary>
+    public IReadOnlyDictionary<string, string> Ids => _ids;
+
+    public IEnumerable<StackRequest> Writes(ImmutableArray<PlannedFile> planned) => files.Zip(planned)
+        .Where(pair => pair.First.Kind != FileStepKind.None).Select(pair => Write(pair.First, pair.Second.Place));
+
+    public StackRequest Removal(TaskFileDto file) =>
+        new(space.Run, $"remove {kind.Word}", file.Spec.Name!, ct => RemoveAsync(file, ct))
+        {
+            Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
+            Phase = DeploymentPhases.Finish,
+            Tolerates = refusal => IsKept(refusal) && refusal.ConflictsWith.Count == 0,
+        };
+
+    private StackRequest Write(FileStep file, ComposePlace place)
+    {
+        var wanted = file.Wanted!;
+        // A new version keeps the fields that are omitted, including that its data is a template.
+        if (file.Kind == FileStepKind.Replace)
+            wanted = wanted with { Templating = wanted.Templating ?? new DriverDto { Name = "" } };
+        var verb = file.Kind switch { FileStepKind.Create => "create", FileStepKind.Label => "update", _ => "rotate" };
+        return new(space.Run, $"{verb} {kind.Word}", file.Name, ct => SendAsync(file, wanted, ct))
+        {
+            Subject = $"{kind.Word} {file.Name}", Place = place, Body = wanted,
+            Query = Deferred(file) is { } names ? new Dictionary<string, string> { ["deferred"] = names } : null,
+            Explain = refusal => refusal.ExitCode == ExitCode.Failed ? Explain(file, refusal) : refusal,
+        };
+    }
+
+    /// <summary>The services that get a new version only with their own update, which follows that of a job.</summary>
+    private string? Deferred(FileStep file)
+    {
+        if (file.Kind != FileStepKind.Replace)
+            return null;
+        var names = space.Steps.Services.Where(step => step.Before is { Spec: var stored } && step.AwaitedJobs.Any()
+            && (kind == TaskFileClient.Secret ? stored.SecretNames() : stored.ConfigNames()).Contains(file.Name));
+        return string.Join(',', names.Select(step => step.Name)) is { Length: > 0 } list ? list : null;
+    }
+
+    private CliException Explain(FileStep file, CliException refusal)
+    {
+        if (file.Wanted!.Driver is not null)
+            return new(ExitCode.NotFound, refusal.Message);
+        var isCertificate = space.Steps.Services.Any(step => GatewayOptions.Certificates.Read(step.Before?.Spec.Labels)
+            .Contains(file.Name, StringComparer.OrdinalIgnoreCase));
+        return isCertificate
+            ? new(ExitCode.Conflict, refusal.Message, null,
+                "To change domains together with their certificate, give the secret a new name.")
+            : refusal;
+    }
+
+    private async Task SendAsync(FileStep file, TaskFileSpecDto wanted, CancellationToken ct)
+    {
+        var api = space.Run.Api;
+        log.WriteLine($"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Word} {file.Name}");
+        if (file.Kind == FileStepKind.Create)
+            _ids[file.Name] = (await api.CreateFileAsync(kind, wanted, ct)).Id;
+        else if (file.Kind == FileStepKind.Replace)
+            _ids[file.Name] = (await api.CreateFileVersionAsync(kind, file.Before!.Id, wanted, Deferred(file), ct)).Id;
+        else
+            await api.UpdateFileAsync(kind, file.Before!, wanted, ct);
+    }
+
+    private async Task RemoveAsync(TaskFileDto file, CancellationToken ct)
+    {
+        log.WriteLine($"Removing {kind.Word} {file.Spec.Name}");
+        try
+        {
+            await space.Run.Api.PruneFileAsync(kind, file.Id, ct);
+        }
+        catch (CliException e) when (IsKept(e))
+        {
+            space.Run.Error.WriteLine(
+                $"Warning: kept {kind.Word} {file.Spec.Name}: {e.Message}. Run the command again later to remove it.");
+        }
+    }
+
+    /// <summary>An update falls back to the previous spec if it fails.</summary>
+    private bool IsKept(CliException refusal) => refusal.Code == ErrorCodes.InUse && !space.Steps.Services.IsEmpty;
+}

@@ -1,0 +1,163 @@
+using Orchestrator.Client.Commands.Scheduling;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>
+/// Deploys without <see cref="RequestPlan"/>, which managers before version 0.4 lack. They preview one service at a
+/// time, so a rule that spans several objects is only checked when its request is sent.
+/// </summary>
+internal static class LegacyDeployment
+{
+    private const int OnDeleteFormat = 17;
+    private const string Networks = "TaskTemplate.Networks";
+    private const string Secrets = "TaskTemplate.ContainerSpec.Secrets";
+    private const string Configs = "TaskTemplate.ContainerSpec.Configs";
+
+    /// <returns>the steps with the managers' responses</returns>
+    public static Task<StackSteps> PreviewAsync(NamespaceStep space, CancellationToken ct) =>
+        StackPreview.MapServicesAsync(space.Plan, space.Steps, async step =>
+        {
+            if (step.Wanted.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
+                await space.Existing.Api.RequireFormatAsync(OnDeleteFormat, "the update strategy OnDelete", ct);
+            // These managers would promote the canary.
+            if (step.Wanted.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
+                step = step with { Resumes = false };
+            if (!space.IsNew)
+                step = await CompareAsync(space.Run, step, space.Steps, ct);
+            var warnings = step.Change?.Warnings ?? step.Placement?.Warnings ?? [];
+            return step.IsSent ? step with { Warnings = [.. warnings, .. await ReviewAsync(space, step, ct)] } : step;
+        });
+
+    /// <summary>A service that conflicts is retried after the others, and again after pruning.</summary>
+    public static async Task SendAsync(IReadOnlyList<StackRequest> requests, Func<StackRequest, Task> send)
+    {
+        var phases = requests.ToLookup(request => request.Phase);
+        var pending = phases[DeploymentPhases.Change].ToList();
+        await SendWhileProgressingAsync(pending, send, throws: !phases.Contains(DeploymentPhases.Prune));
+        foreach (var request in phases[DeploymentPhases.Prune])
+            await send(request);
+        await SendWhileProgressingAsync(pending, send, throws: true);
+        foreach (var request in phases[DeploymentPhases.Finish])
+            await send(request);
+    }
+
+    private static async Task SendWhileProgressingAsync(
+        List<StackRequest> pending, Func<StackRequest, Task> send, bool throws)
+    {
+        CliException? conflict = null;
+        int before;
+        do
+        {
+            before = pending.Count;
+            foreach (var request in pending.ToList().Where(request => !request.After.Any(pending.Contains)))
+                try
+                {
+                    await send(request);
+                    pending.Remove(request);
+                }
+                catch (CliException e) when (request.Body is ServiceSpecDto
+                    && e is { ExitCode: ExitCode.Conflict, Code: not ErrorCodes.VersionConflict })
+                {
+                    conflict = e;
+                }
+        }
+        while (pending.Count < before);
+        if (throws && pending.Count > 0)
+            throw conflict!;
+    }
+
+    private static async Task<IReadOnlyList<string>> ReviewAsync(
+        NamespaceStep space, ServiceStep step, CancellationToken ct)
+    {
+        var run = space.Existing;
+        try
+        {
+            return (await run.Api.ReviewServiceAsync(step.Wanted, space.IsNew ? space.Name : null, ct)).Warnings;
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, run.Address))
+        {
+            return []; // that version has no plugins
+        }
+    }
+
+    private static async Task<ServiceStep> CompareAsync(
+        Invocation run, ServiceStep step, StackSteps steps, CancellationToken ct)
+    {
+        var known = Known(step.Wanted, steps);
+        try
+        {
+            if (step.Before is null)
+                return step with { Placement = await run.Api.PlanPlacementAsync(known, skipsAdmission: true, ct) };
+            var change = await run.Api.CompareServiceAsync(step.Before with { Spec = known }, skipsAdmission: true, ct);
+            var unknown = Unknown(step.Wanted, steps).ToImmutableArray();
+            return step with { Change = unknown.IsEmpty ? change : With(change, unknown, step.Wanted) };
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.Conflict
+            ? IsOfStack(e, step, steps)
+            : e.Status is 400 or 404 && NeedsNewObjects(known, steps))
+        {
+            return step with { InTheWay = e.Message };
+        }
+    }
+
+    /// <summary>Unlike a mount, a label that needs a new secret or network cannot be left out of a preview.</summary>
+    private static bool NeedsNewObjects(ServiceSpecDto known, StackSteps steps) =>
+        known.Labels?.Keys.Any(GatewayRules.DependsOnProxy) == true
+        && (known.TaskTemplate!.Networks is []
+            || steps.Secrets.Any(secret => secret.Kind != FileStepKind.None && known.UsesSecret(secret.Name)));
+
+    private static bool IsOfStack(CliException conflict, ServiceStep step, StackSteps steps) =>
+        steps.Services.Where(other => other != step).Select(other => other.Name)
+            .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
+            .Any(name => conflict.ConflictsWith.Contains(name, StringComparer.OrdinalIgnoreCase));
+
+    /// <summary>The specification without what is not there yet: the managers would refuse it.</summary>
+    private static ServiceSpecDto Known(ServiceSpecDto wanted, StackSteps steps)
+    {
+        var isNew = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        var spec = FileIds.Fill(wanted, FileIds.Before(steps.Secrets), FileIds.Before(steps.Configs));
+        spec.TaskTemplate!.Networks =
+            [.. (spec.TaskTemplate.Networks ?? []).Where(network => !isNew.Contains(network.Target))];
+        return spec;
+    }
+
+    private static IEnumerable<SpecChangeDto> Unknown(ServiceSpecDto wanted, StackSteps steps)
+    {
+        var networks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        return (wanted.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))
+            .Select(network => new SpecChangeDto { Field = Networks, After = network.Target })
+            .Concat(Files(Secrets, wanted.SecretNames(), steps.Secrets))
+            .Concat(Files(Configs, wanted.ConfigNames(), steps.Configs));
+    }
+
+    private static IEnumerable<SpecChangeDto> Files(
+        string field, IEnumerable<string> names, ImmutableArray<FileStep> steps) =>
+        from name in names
+        join step in steps on name equals step.Name
+        where step.Kind is FileStepKind.Create or FileStepKind.Replace
+        select new SpecChangeDto
+        {
+            Field = field,
+            Before = step.Kind == FileStepKind.Replace ? name : null,
+            After = step.Kind == FileStepKind.Replace ? $"{name} with new content" : name,
+        };
+
+    /// <summary>
+    /// Tasks that get another network or file are other tasks. A job does not run again for a new version of a file.
+    /// </summary>
+    private static ServiceChangeDto With(
+        ServiceChangeDto change, ImmutableArray<SpecChangeDto> more, ServiceSpecDto wanted)
+    {
+        var isJob = wanted.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
+        return change with
+        {
+            Changes = [.. change.Changes, .. more],
+            Replaced = isJob ? 0 : change.Tasks,
+            RunsAgain = isJob && (change.RunsAgain || more.Any(one => one.Before is null)),
+        };
+    }
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>The part of a deployment in one namespace.</summary>
+/// <param name="run">in that namespace</param>
+internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps steps)
+{
+    public Invocation Run => run;
+
+    public StackPlan Plan => plan;
+
+    /// <summary>The validation adds the managers' comparisons.</summary>
+    public StackSteps Steps { get; set; } = steps;
+
+    /// <summary>Empty for a Compose stack, which has only the command's namespace.</summary>
+    public string Name { get; init; } = "";
+
+    public bool IsNew { get; init; }
+
+    /// <summary>Only the limits that change; null if none does.</summary>
+    public QuotaDto? Quota { get; init; }
+
+    public bool IsEmpty => !IsNew && Quota is null && Steps.IsEmpty;
+
+    /// <summary>For requests that precede the creation of the namespace.</summary>
+    public Invocation Existing => IsNew ? run.In(TargetNamespaces.Default) : run;
+}

@@ -1,0 +1,55 @@
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Creates or updates one service of a deployment.</summary>
+internal sealed class ServiceSender(Invocation run, ServiceStep step, TextWriter log)
+{
+    private const int MaxUpdateAttempts = 5;
+
+    /// <param name="spec">with the ids of its secrets and configs</param>
+    /// <param name="hasRotatedFiles">a rotation has updated the service since it was read</param>
+    public async Task SendAsync(ServiceSpecDto spec, bool hasRotatedFiles, CancellationToken ct)
+    {
+        if (!step.IsSent)
+            return;
+        if (step.Before is not { } stored)
+        {
+            await ServiceUpdateCalls.CreateAsync(run, spec, step.RegistryAuth, ct);
+            log.WriteLine($"Creating service {step.Name}");
+            return;
+        }
+        if (hasRotatedFiles)
+        {
+            stored = await NameSearch.ServiceAsync(run, stored.Id, ct);
+            if (!step.IsForced && !await DiffersAsync(stored, spec, ct))
+                return;
+        }
+        await UpdateAsync(stored, spec, ct);
+        log.WriteLine($"Updating service {step.Name} (id: {stored.Id})");
+    }
+
+    /// <summary>The managers change a service too, as when a job's run ends. Only a changed spec is a conflict.
+    /// </summary>
+    private async Task UpdateAsync(ServiceDto stored, ServiceSpecDto spec, CancellationToken ct)
+    {
+        await run.Api.RequirePodsAsync(spec, ct);
+        var current = stored;
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                var response = await run.Api.DeployServiceAsync(current with { Spec = spec }, step.RegistryAuth, ct);
+                ServiceUpdateCalls.Warn(run, response.Warnings);
+                return;
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)
+            {
+                current = await NameSearch.ServiceAsync(run, stored.Id, ct);
+                if (await DiffersAsync(current, stored.Spec, ct))
+                    throw;
+            }
+    }
+
+    private async Task<bool> DiffersAsync(ServiceDto service, ServiceSpecDto spec, CancellationToken ct) =>
+        (await run.Api.CompareServiceAsync(service with { Spec = spec }, skipsAdmission: true, ct)).Changes.Count > 0;
+}

@@ -1,0 +1,65 @@
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>One write of a deployment: its description for <see cref="RequestPlan"/>, and how to send it.</summary>
+/// <param name="run">in the request's namespace</param>
+internal sealed class StackRequest(Invocation run, string action, string name, Func<CancellationToken, Task> send)
+{
+    public Invocation Run => run;
+
+    /// <inheritdoc cref="DeploymentRequestDto.Action"/>
+    public string Action => action;
+
+    public string Name { get; } = name;
+
+    /// <summary>Names the object in errors.</summary>
+    public string Subject { get; init; } = name;
+
+    public ComposePlace? Place { get; init; }
+
+    /// <summary>The DTO that the route takes.</summary>
+    public object? Body { get; init; }
+
+    /// <inheritdoc cref="DeploymentRequestDto.Query"/>
+    public IReadOnlyDictionary<string, string>? Query { get; init; }
+
+    public string Phase { get; init; } = DeploymentPhases.Change;
+
+    /// <summary>Earlier requests that must precede this one.</summary>
+    public IReadOnlyList<StackRequest> After { get; set; } = [];
+
+    /// <inheritdoc cref="DeploymentRequestDto.Force"/>
+    public bool IsForced { get; init; }
+
+    /// <summary>Selects the refusals that do not stop the deployment.</summary>
+    public Func<CliException, bool>? Tolerates { get; init; }
+
+    /// <summary>Adds advice to a refusal, or gives it the exit code that scripts expect.</summary>
+    public Func<CliException, CliException> Explain { get; init; } = refusal => refusal;
+
+    /// <summary>Set by the validation.</summary>
+    public DeploymentResultDto? Result { get; set; }
+
+    /// <summary>For an object that a role cannot apply, <c>apply</c> exits as for an invalid one.</summary>
+    public static CliException NeedsAdministrator(CliException refusal) => refusal.Code == ErrorCodes.Forbidden
+        ? new(ExitCode.Failed, refusal.Message, null, "Ask an administrator to apply it.") { Code = refusal.Code }
+        : refusal;
+
+    public async Task SendAsync(CancellationToken ct)
+    {
+        try
+        {
+            await send(ct);
+        }
+        catch (CliException e) when (e.Status is not null || e.IsTransient)
+        {
+            var fix = $"{e.Fix}\nEarlier changes remain applied. Run the command again to continue the deployment.";
+            throw new CliException(e.ExitCode, $"{Name}: {e.Message}", e.Where, fix.TrimStart())
+            {
+                Status = e.Status,
+                Code = e.Code,
+            };
+        }
+    }
+}

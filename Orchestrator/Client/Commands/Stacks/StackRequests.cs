@@ -1,0 +1,226 @@
+using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Networks;
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Commands.ServiceNames;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Turns the steps of one namespace into requests, which print the lines of docker stack deploy.</summary>
+internal sealed class StackRequests
+{
+    private readonly NamespaceStep _space;
+    private readonly TextWriter _log;
+    private readonly FileRequests _secrets;
+    private readonly FileRequests _configs;
+    private readonly List<StackRequest> _all = [];
+    private readonly List<StackRequest> _services = [];
+    private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
+    private bool _arePathsPrepared;
+
+    public StackRequests(NamespaceStep space, TextWriter log)
+    {
+        (_space, _log) = (space, log);
+        _secrets = new FileRequests(space, TaskFileClient.Secret, Steps.Secrets, log);
+        _configs = new FileRequests(space, TaskFileClient.Config, Steps.Configs, log);
+        Namespace = space.IsNew || space.Quota is not null ? WriteNamespace() : null;
+        var names = Steps.Names.Zip(space.Plan.ServiceNames).Where(pair => pair.First.IsChange)
+            .ToLookup(pair => pair.First.Before is null);
+        var replaced = Steps.ReplacedWriters();
+        Add(Steps.Networks.Select(CreateNetwork));
+        // An older manager cannot preview new names. If it refuses one, nothing that runs has changed yet.
+        Add(names[true].Select(pair => WriteName(pair.First, pair.Second.Place)));
+        Add(_secrets.Writes(space.Plan.Secrets));
+        Add(_configs.Writes(space.Plan.Configs));
+        Add(replaced.Select(service => RemoveService(service, DeploymentPhases.Change)));
+        Add(BindPaths());
+        // Tasks resolve these names as soon as they start.
+        Add(names[false].Select(pair => WriteName(pair.First, pair.Second.Place)));
+        foreach (var (index, planned) in space.Plan.Services.Index())
+        {
+            _services.Add(WriteService(planned, index));
+            Add([_services[index]]);
+        }
+        Add(Steps.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
+        Add(Steps.RemovedNames.Select(RemoveName));
+        Add(Steps.RemovedSecrets.Select(_secrets.Removal));
+        Add(Steps.RemovedConfigs.Select(_configs.Removal));
+    }
+
+    /// <summary>Creates the namespace or sets its quota; null if neither is needed.</summary>
+    public StackRequest? Namespace { get; }
+
+    /// <summary>The requests inside the namespace, in the preferred order.</summary>
+    public IReadOnlyList<StackRequest> All => _all;
+
+    private Invocation Run => _space.Run;
+
+    private StackSteps Steps => _space.Steps;
+
+    /// <summary>Copies the results of the validation into the steps.</summary>
+    public void ApplyResults() => _space.Steps = Steps with
+    {
+        Services =
+        [
+            .. Steps.Services.Zip(_services.Select(request => request.Result!), (step, result) => step with
+            {
+                Change = result.Change, Placement = result.Placement, Warnings = result.Warnings ?? [],
+            }),
+        ],
+    };
+
+    private void Add(IEnumerable<StackRequest> requests)
+    {
+        foreach (var request in requests)
+        {
+            if (Namespace is not null)
+                request.After = [Namespace, .. request.After];
+            _all.Add(request);
+            _byActionAndName[$"{request.Action} {request.Name}"] = request;
+        }
+    }
+
+    private IEnumerable<StackRequest> Earlier(string action, IEnumerable<string?> names) =>
+        names.Select(name => _byActionAndName.GetValueOrDefault($"{action} {name}")).OfType<StackRequest>();
+
+    private StackRequest WriteNamespace()
+    {
+        var run = _space.Existing;
+        var body = new NamespaceDto { Name = _space.Name, Quota = _space.Quota ?? new QuotaDto() };
+        return new(run, _space.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
+        {
+            Subject = $"namespace {body.Name}", Body = body,
+            Explain = refusal => _space is { IsNew: false, Plan.Name: StackNames.Applied }
+                ? StackRequest.NeedsAdministrator(refusal)
+                : refusal,
+        };
+
+        Task SendAsync(CancellationToken ct)
+        {
+            _log.WriteLine($"{(_space.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}");
+            return _space.IsNew ? run.Api.CreateNamespaceAsync(body, ct) : run.Api.UpdateNamespaceAsync(body, ct);
+        }
+    }
+
+    private StackRequest CreateNetwork(NetworkCreateDto network)
+    {
+        return new(Run, "create network", network.Name!, SendAsync)
+        {
+            Subject = $"network {network.Name}", Body = network,
+            Place = _space.Plan.Networks.First(planned => planned.Name == network.Name).Place,
+            Tolerates = CommonNetworks.IsMarked(network.Labels) ? IsCreatedConcurrently : null,
+        };
+
+        bool IsCreatedConcurrently(CliException e) => e.Status == 409 && CommonNetworks.IsMarked(network.Labels);
+
+        async Task SendAsync(CancellationToken ct)
+        {
+            _log.WriteLine($"Creating network {network.Name}");
+            try
+            {
+                if ((await Run.Api.CreateNetworkAsync(network, ct)).Warning is { Length: > 0 } warning)
+                    ServiceUpdateCalls.Warn(Run, [warning]);
+            }
+            catch (CliException e) when (IsCreatedConcurrently(e))
+            {
+                // Both deployments share it.
+            }
+        }
+    }
+
+    private StackRequest WriteName(ServiceNameStep step, ComposePlace place)
+    {
+        var (wanted, before) = step;
+        return new(Run, before is null ? "create service-name" : "update service-name", wanted.Name!, SendAsync)
+        {
+            Subject = $"service name {wanted.Name}", Body = wanted, Place = place,
+            After = [.. Earlier("create network", [wanted.Network])],
+        };
+
+        Task SendAsync(CancellationToken ct)
+        {
+            _log.WriteLine($"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}");
+            return before is null
+                ? Run.Api.CreateServiceNameAsync(wanted, ct)
+                : Run.Api.UpdateServiceNameAsync(before, wanted, ct);
+        }
+    }
+
+    private IEnumerable<StackRequest> BindPaths()
+    {
+        if (StackPaths.BindRequest(Run, Steps) is { } body)
+            yield return new(Run, "bind paths", _space.Plan.Name, PreparePathsAsync)
+            {
+                Subject = "bind mounts", Body = body,
+                Tolerates = refusal => PathClient.IsUnsupported(refusal) || refusal.Status == 403
+                    || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
+            };
+    }
+
+    /// <summary>Runs once, before the first service. Folders are also needed if no path is bound.</summary>
+    private async Task PreparePathsAsync(CancellationToken ct)
+    {
+        if (_arePathsPrepared)
+            return;
+        _arePathsPrepared = true;
+        await BindFolders.CreateAsync(Run, await StackPaths.BindAsync(Run, Steps, ct), ct);
+    }
+
+    private StackRequest WriteService(PlannedService planned, int index)
+    {
+        var step = Steps.Services[index];
+        var spec = step.Wanted;
+        // A rotation also updates a service that is about to drop the file.
+        var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(one =>
+            Earlier("rotate secret", one.SecretNames()).Concat(Earlier("rotate config", one.ConfigNames()))).ToArray();
+        return new(Run, step.Before is null ? "create service" : "update service", step.Name, SendAsync)
+        {
+            Subject = StackConflicts.SubjectOf(planned), Place = planned.Place, Body = spec, IsForced = step.IsForced,
+            Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
+            After = [.. rotations, .. Prerequisites(step)],
+        };
+
+        async Task SendAsync(CancellationToken ct)
+        {
+            await PreparePathsAsync(ct);
+            await new ServiceSender(Run, Steps.Services[index], _log)
+                .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), rotations.Length > 0, ct);
+        }
+    }
+
+    private IEnumerable<StackRequest> Prerequisites(ServiceStep step) =>
+    [
+        .. Earlier("create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
+        .. Earlier("create secret", step.Wanted.SecretNames()), .. Earlier("create config", step.Wanted.ConfigNames()),
+        // Sent before its job, a service would take the job's previous run for the new one.
+        .. Earlier("create service", step.AwaitedJobs), .. Earlier("update service", step.AwaitedJobs),
+    ];
+
+    private StackRequest RemoveService(ServiceDto service, string phase)
+    {
+        var name = service.Spec.Name!;
+        return new(Run, "remove service", name, SendAsync) { Subject = $"removing service {name}", Phase = phase };
+
+        Task SendAsync(CancellationToken ct)
+        {
+            _log.WriteLine($"Removing service {name}");
+            return Run.Api.RemoveServiceAsync(service.Id, ct);
+        }
+    }
+
+    private StackRequest RemoveName(ServiceNameDto name)
+    {
+        return new(Run, "remove service-name", name.Spec.Name!, SendAsync)
+        {
+            Subject = $"removing service name {name.Spec.Name}", Phase = DeploymentPhases.Prune,
+        };
+
+        Task SendAsync(CancellationToken ct)
+        {
+            _log.WriteLine($"Removing service name {name.Spec.Name}");
+            return Run.Api.RemoveServiceNameAsync(name.Id, ct);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+using System.Buffers;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Manager.Api.Deployments;
+
+/// <summary>
+/// Passes one request of a deployment to the handler of its route. It adds the ids and versions that a client would
+/// learn from earlier responses.
+/// </summary>
+internal sealed class DryRunRequest(
+    HttpContext outer, DeploymentRoutes routes, DeploymentRequestDto request, bool withPlacement)
+{
+    private readonly Caller _caller = Caller.Of(outer).In(request.Namespace);
+    private readonly DeploymentResultDto _result = new();
+
+    public string Name { get; } = request.Name ?? "";
+
+    private string Namespace => Namespaces.ToStored(_caller.Namespace);
+
+    public async Task RunAsync(ManagerContext scratch, CancellationToken ct)
+    {
+        if (request.Action == DeploymentRoutes.UpdateService)
+        {
+            var comparison = await CallAsync(scratch, DeploymentRoutes.CompareService, ct);
+            // Clients do not send an unchanged service, so it needs no permission and no admission.
+            if (!request.Force
+                && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0)
+                return;
+        }
+        if (request.Action == DeploymentRoutes.CreateService && withPlacement)
+            _result.Placement = JsonSerializer.Deserialize(
+                await CallAsync(scratch, DeploymentRoutes.PlaceService, ct), WireJson.Default.PlacementPlanDto);
+        var response = await CallAsync(scratch, request.Action ?? "", ct);
+        if (request.Action is DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService)
+            _result.Warnings =
+                JsonSerializer.Deserialize(response, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
+    }
+
+    /// <summary>Only for an accepted request, whose caller may compare the service.</summary>
+    public DeploymentResultDto ResultBetween(StateSnapshot before, StateSnapshot after)
+    {
+        if (request.Action == DeploymentRoutes.UpdateService && before.In(Namespace).ServiceNamed(Name) is { } old
+            && after.Service(old.Id) is { } next)
+            _result.Change = RevisionMapper.Write(after, old, next, warnings: null);
+        return _result;
+    }
+
+    /// <returns>the body of the response</returns>
+    private async Task<byte[]> CallAsync(ManagerContext scratch, string action, CancellationToken ct)
+    {
+        var endpoint = routes.Find(action);
+        var permission = endpoint.Metadata.GetRequiredMetadata<Permission>();
+        if (!_caller.Has(permission))
+            throw ApiException.Forbidden(_caller.Lacks(permission));
+        var http = new DefaultHttpContext { User = _caller, RequestAborted = ct };
+        http.SetEndpoint(endpoint);
+        var state = scratch.For(http).State;
+        var body = BodyFor(state);
+        http.Features.Set(scratch);
+        http.Features.Set(outer.Features.Get<RequestVersion>());
+        http.Features.Set(outer.Features.Get<RequestBodyLimiter>());
+        http.Features.Set<IRequestBodyPipeFeature>(new Body(PipeReader.Create(body)));
+        http.Request.Method = DeploymentRoutes.MethodOf(endpoint);
+        foreach (var parameter in endpoint.RoutePattern.Parameters)
+            http.Request.RouteValues[parameter.Name] = Name;
+        // Only the previews can skip admission. The write that follows them is reviewed.
+        http.Request.QueryString = new(
+            string.Create(CultureInfo.InvariantCulture, $"?skipAdmission=1&version={VersionIn(state)}"));
+        foreach (var (key, value) in Wire.Texts(request.Query))
+            http.Request.QueryString = http.Request.QueryString.Add(key, value);
+        using var response = new MemoryStream();
+        http.Response.Body = response;
+        await endpoint.RequestDelegate!(http);
+        await http.Response.CompleteAsync();
+        return response.ToArray();
+    }
+
+    private ulong VersionIn(StateSnapshot state) => request.Action switch
+    {
+        DeploymentRoutes.UpdateService => Lookups.Service(state, Name).Meta.Version,
+        "update secret" => Lookups.Secret(state, Name).Meta.Version,
+        "update config" => Lookups.Config(state, Name).Meta.Version,
+        "update service-name" => Lookups.Find(state, StoredKinds.ServiceNames, Name).Meta.Version,
+        _ => 0,
+    };
+
+    private ReadOnlySequence<byte> BodyFor(StateSnapshot state)
+    {
+        var body = new ReadOnlySequence<byte>(
+            request.Body is { } json ? JsonMarshal.GetRawUtf8Value(json).ToArray() : []);
+        if (request.Action is not (DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService))
+            return body;
+        var spec = RequestBody.Parse(body, WireJson.Default.ServiceSpecDto);
+        var containers = (spec.TaskTemplate?.Pod?.Containers ?? []).Select(member => member?.ContainerSpec);
+        foreach (var container in containers.Append(spec.TaskTemplate?.ContainerSpec))
+        {
+            foreach (var secret in container?.Secrets ?? [])
+                secret?.SecretId = Lookups.Secret(state, secret.SecretName ?? "").Id.Value;
+            foreach (var config in container?.Configs ?? [])
+                config?.ConfigId = Lookups.Config(state, config.ConfigName ?? "").Id.Value;
+        }
+        return new(JsonSerializer.SerializeToUtf8Bytes(spec, WireJson.Default.ServiceSpecDto));
+    }
+
+    private sealed record Body(PipeReader Reader) : IRequestBodyPipeFeature;
+}
