@@ -188,6 +188,7 @@ internal static class Catalog
                     },
                     new("diff", "Show what a deployment would change") { Build = StackDeploy.BuildDiff },
                     new("history", "List the deployments of a stack") { Build = StackHistory.Build },
+                    new("rollback", "Roll a stack back to an earlier deployment") { Build = StackRollback.Build },
                     new("ls", "List the stacks") { Aliases = ["list"], Build = StackListCommand.Build },
                     new("services", "List the services of a stack") { Build = StackServices.Build },
                     new("ps", "List the tasks of a stack") { Build = StackTasks.Build },

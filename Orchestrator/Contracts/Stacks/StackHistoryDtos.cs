@@ -57,7 +57,7 @@ public sealed record StackRollbackDto
 {
     public ulong Revision { get; set; }
 
-    /// <summary>Each after the objects that it needs; removals last.</summary>
+    /// <summary>In an order that the managers accept.</summary>
     public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
 
     /// <summary>The services to wait for, whether they change or not.</summary>

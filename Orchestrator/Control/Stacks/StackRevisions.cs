@@ -67,9 +67,12 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         var present = Objects.RecordIn(Open ?? request with { Number = NumberAfter(next) });
         if (!HasSameObjects(LastClosed, present, excused: _ => false))
             next.Add(present);
-        else if (Open is not null && next.Count > 0) // a failed update is being retried
+        else if (next.Count > 0 && IsRetry(next[^1]))
             next[^1] = next[^1] with { HasFailed = false, Services = present.Services };
         return Store(next);
+
+        bool IsRetry(StackRevision last) =>
+            last.Services.Zip(present.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
     }
 
     private static ulong NumberAfter(List<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;

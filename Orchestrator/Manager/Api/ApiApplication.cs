@@ -32,6 +32,7 @@ using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.ServiceAccounts;
 using Orchestrator.Manager.Api.ServiceNames;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Stacks;
 using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Manager.Api.Traffic;
@@ -106,6 +107,7 @@ public static class ApiApplication
         new RouteEndpoints(context).Map(app);
         new ExplainEndpoints(context).Map(app);
         new RevisionEndpoints(context).Map(app);
+        new StackEndpoints(context).Map(app);
         new LogEndpoints(context).Map(app);
         new UsageEndpoint(context).Map(app);
         new UsageHistoryEndpoints(context).Map(app);

@@ -48,7 +48,7 @@ internal static class DocumentedRoutes
         .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
         .. AccessRoutes.Rows, .. ExtensionRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
-        .. PluginRouteRows.Rows,
+        .. PluginRouteRows.Rows, .. StackHistoryRoutes.Rows,
         .. ServiceAccountRoutes.Rows, .. ServiceNameRouteRows.Rows, .. OidcRoutes.Rows, .. BackupRoutes.Rows,
     ];
 

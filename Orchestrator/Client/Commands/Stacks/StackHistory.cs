@@ -9,7 +9,7 @@ internal static class StackHistory
     public static CliCommand Build() => new(
         "stack history", "List the stored deployments of a stack and the changes in each.", RunAsync)
     {
-        Examples = ["swarmnet stack history shop"],
+        Examples = ["swarmnet stack history shop", "swarmnet stack rollback --to 3 shop"],
         Usage = "STACK",
         MinArguments = 1,
         MaxArguments = 1,

@@ -14,25 +14,32 @@ internal static class StackHistoryClient
     public static Task RemoveStackRevisionsAsync(this ApiClient api, string stack, CancellationToken ct) =>
         api.DeleteAsync(PathOf(stack, "/revisions"), ct);
 
-    /// <param name="rollbackTo">null for a deployment</param>
+    /// <param name="rollbackTo">0 for a deployment</param>
     /// <param name="others">the other namespaces of the deployment</param>
     public static Task BeginStackRevisionAsync(
-        this ApiClient api, string stack, ulong? rollbackTo, IEnumerable<string> others, CancellationToken ct) =>
+        this ApiClient api, string stack, ulong rollbackTo, IEnumerable<string> others, CancellationToken ct) =>
         api.PostAsync(
             ApiQuery.With(
                 PathOf(stack, "/begin"), ("rollback", Text(rollbackTo)), ("others", string.Join(',', others))),
             body: null, ct);
 
     public static Task FinishStackRevisionAsync(
-        this ApiClient api, string stack, ulong? rollbackTo, CancellationToken ct) =>
+        this ApiClient api, string stack, ulong rollbackTo, CancellationToken ct) =>
         api.PostAsync(ApiQuery.With(PathOf(stack, "/finish"), ("rollback", Text(rollbackTo))), body: null, ct);
 
     /// <param name="revision">null: the managers choose it</param>
     public static Task<StackRollbackDto> PlanStackRollbackAsync(
         this ApiClient api, string stack, ulong? revision, CancellationToken ct) =>
-        api.GetAsync(
-            ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision))),
-            () => StackHistoryJson.Wire.StackRollbackDto, ct);
+        api.PostAsync(
+            ApiQuery.With(PathOf(stack, "/plan-rollback"), ("to", Text(revision))), body: null,
+            StackHistoryJson.Wire.StackRollbackDto, ct);
+
+    public static Task<ServiceUpdateResponseDto> RestoreStackObjectAsync(
+        this ApiClient api, string stack, ulong revision, StackChangeDto change, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(
+                PathOf(stack, "/restore"), ("to", Text(revision)), ("kind", change.Kind), ("name", change.Name)),
+            body: null, WireJson.Default.ServiceUpdateResponseDto, ct);
 
     /// <summary>Removes a secret or config, but keeps the versions that its stack's history needs.</summary>
     public static Task PruneFileAsync(this ApiClient api, ArgumentKind kind, string id, CancellationToken ct) =>

@@ -8,11 +8,11 @@ internal static class StackRecording
     /// <summary>Call it after validation, before the first change in the namespace.</summary>
     public static Task BeginAsync(
         Invocation run, string stack, IEnumerable<string> otherNamespaces, CancellationToken ct) =>
-        SendAsync(run, stack, () => run.Api.BeginStackRevisionAsync(stack, rollbackTo: null, otherNamespaces, ct));
+        SendAsync(run, stack, () => run.Api.BeginStackRevisionAsync(stack, rollbackTo: 0, otherNamespaces, ct));
 
     /// <summary>Call it also if nothing changed: an interrupted deployment may have lacked only this.</summary>
     public static Task FinishAsync(Invocation run, string stack, CancellationToken ct) =>
-        SendAsync(run, stack, () => run.Api.FinishStackRevisionAsync(stack, rollbackTo: null, ct));
+        SendAsync(run, stack, () => run.Api.FinishStackRevisionAsync(stack, rollbackTo: 0, ct));
 
     public static Task RemoveAsync(Invocation run, string stack, CancellationToken ct) =>
         SendAsync(run, stack, () => run.Api.RemoveStackRevisionsAsync(stack, ct));

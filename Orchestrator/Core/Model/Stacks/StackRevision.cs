@@ -49,7 +49,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 
     /// <summary>The keys of one stack are adjacent, oldest first.</summary>
-    public static string PrefixOf(string space, string stack) => $"{space}/{stack}/";
+    public static string PrefixOf(string space, string stack) => $"{space}/{Uri.EscapeDataString(stack)}/";
 }
 
 /// <summary>Holds a copy of the spec, because a service's own revisions are deleted with it.</summary>

@@ -5,6 +5,7 @@ using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Quotas;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Access;
 
@@ -23,6 +24,7 @@ internal static class WriteAdmission
         changes = ServicePrivileges.Admit(manager, state, changes);
         ImagePolicy.Admit(state, changes);
         AppliedObjectAdmission.Admit(manager.Caller, changes);
+        PathVolumeAdmission.Admit(state, changes);
         NetworkPolicyChecks.Admit(state, changes);
         changes = StackRetention.WithCleanup(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));

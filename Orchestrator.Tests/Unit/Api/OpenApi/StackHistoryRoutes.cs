@@ -1,0 +1,67 @@
+using Orchestrator.Contracts;
+
+namespace Orchestrator.Tests.Unit.Api.OpenApi;
+
+internal static class StackHistoryRoutes
+{
+    private const string Path = "/swarmnet/v1/stacks/{id}";
+
+    private static readonly RouteParameter Stack = new("id", "Name of the stack.");
+
+    private static readonly RouteParameter Rollback =
+        new("rollback", "Number of the revision that is restored, or 0 for a deployment.", "integer", Required: true);
+
+    public static RouteRow[] Rows { get; } =
+    [
+        new($"GET {Path}/revisions", "listStackRevisions", "List the stored revisions of a stack")
+        {
+            Parameters = [Stack],
+            Response = RouteBody.Of(StackHistoryJson.Wire.IReadOnlyListStackRevisionDto),
+            Errors = [404],
+        },
+        new($"DELETE {Path}/revisions", "removeStackRevisions", "Delete the history of a stack without services")
+        {
+            Parameters = [Stack], Successes = [204], Errors = [409],
+        },
+        new($"POST {Path}/begin", "beginStackRevision", "Open a revision before changing a stack")
+        {
+            Description = "To prune a secret or config and keep it for rollbacks, delete it with `retain=1`.",
+            Parameters = [Stack, Rollback, new("others", "The deployment's other namespaces, separated by commas.")],
+            Errors = [400, 404],
+        },
+        new($"POST {Path}/finish", "finishStackRevision", "Record the present objects of a stack")
+        {
+            Parameters = [Stack, Rollback], Errors = [400],
+        },
+        new($"POST {Path}/plan-rollback", "planStackRollback", "Validate a rollback and list its changes")
+        {
+            Description = "Nothing is stored. Send removals to the objects' own routes, and other changes to `restore`.",
+            Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer")],
+            Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
+            Errors = [400, 404, 409],
+        },
+        new($"POST {Path}/restore", "restoreStackObject", "Restore one object from a revision of a stack")
+        {
+            Description = "The caller also needs the permission to create or update the object.",
+            Parameters =
+            [
+                Stack, new("to", "Number of the revision.", "integer", Required: true),
+                new("kind", "`service`, `service-name`, `secret`, `config` or `network`.", Required: true),
+                new("name", "Name of the object.", Required: true),
+            ],
+            Response = RouteBody.Of(WireJson.Default.ServiceUpdateResponseDto),
+            Errors = [400, 404, 409],
+        },
+        new("GET /swarmnet/v1/services/{id}/ignored-host-access", "getIgnoredHostAccess",
+            "List the host access that a deployment omits for a service from before version 0.3")
+        {
+            Parameters =
+            [
+                new("id", "Name, ID or ID prefix of the service."),
+                new("requested", "`privileged`, `devices` or `host-pid`, separated by commas.", Required: true),
+            ],
+            Response = RouteBody.Of(StackHistoryJson.Wire.IgnoredHostAccessDto),
+            Errors = [400, 404],
+        },
+    ];
+}

@@ -1,0 +1,74 @@
+using Orchestrator.Client.Commands.ServiceNames;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Convergence;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+internal static class StackRollback
+{
+    public static CliCommand Build() => new(
+        "stack rollback", "Roll the services, secrets and configs of a stack back to its previous deployment or to an "
+        + "earlier one; volumes keep their data.", RunAsync)
+    {
+        Examples = ["swarmnet stack rollback shop", "swarmnet stack rollback --to 3 shop"],
+        Usage = "STACK",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = StackNames.Kind,
+        Flags =
+        [
+            .. ConvergenceOptions.Flags(),
+            Flag.Text("--to", "Revision to roll back to; see swarmnet stack history", "revision"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var (stack, timeout) = (run.Arguments[0], ConvergenceOptions.Timeout(run));
+        var requested = run.Count("--to");
+        var plan = await StackHistory.ReadAsync(run, name => run.Api.PlanStackRollbackAsync(name, requested, ct));
+        ServiceUpdateCalls.Warn(run, plan.Warnings);
+        if (plan.Changes.Count == 0)
+            run.Error.WriteLine($"The stack already matches revision {Invariantly.Text(plan.Revision)}.");
+        else
+            await SendAsync(run, stack, plan, ct);
+        await run.Out.FlushAsync(ct);
+        var exitCode = run.IsOn("--detach")
+            ? ExitCode.Ok
+            : await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
+                plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
+                run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+        // Until then, repeating the command continues this rollback instead of undoing it.
+        if (exitCode == ExitCode.Ok)
+            await run.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
+        return exitCode;
+    }
+
+    private static async Task SendAsync(Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
+    {
+        await run.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
+        run.Out.WriteLine($"Rolling back stack {stack} to revision {Invariantly.Text(plan.Revision)}");
+        foreach (var change in plan.Changes)
+        {
+            var verb = change.Action switch
+            {
+                StackChangeDto.Create => "Creating",
+                StackChangeDto.Remove => "Removing",
+                _ => "Updating",
+            };
+            run.Out.WriteLine($"{verb} {change.Kind.Replace('-', ' ')} {change.Name}");
+            await new StackRequest(run, change.Action, change.Name, _ => ApplyAsync(change)).SendAsync(ct);
+        }
+
+        async Task ApplyAsync(StackChangeDto change)
+        {
+            if (change.Action != StackChangeDto.Remove)
+                ServiceUpdateCalls.Warn(
+                    run, (await run.Api.RestoreStackObjectAsync(stack, plan.Revision, change, ct)).Warnings);
+            else if (change.Kind == StackChangeDto.Service)
+                await run.Api.RemoveServiceAsync(change.Name, ct);
+            else
+                await run.Api.RemoveServiceNameAsync(change.Name, ct);
+        }
+    }
+}

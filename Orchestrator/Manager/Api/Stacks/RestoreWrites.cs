@@ -1,0 +1,101 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Networks;
+using Orchestrator.Manager.Api.Secrets;
+using Orchestrator.Manager.Api.ServiceNames;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Manager.Api.Stacks;
+
+/// <summary>
+/// Restores one object of a stack's revision, with the permission and validation of an ordinary write. The manager
+/// does this, because secrets and registry credentials must not reach the client.
+/// </summary>
+internal sealed class RestoreWrites(ManagerContext manager, StackRevision revision)
+{
+    /// <returns>warnings</returns>
+    public async Task<IReadOnlyList<string>> RestoreAsync(string kind, string name, CancellationToken ct)
+    {
+        switch (kind)
+        {
+            case StackChangeDto.Service:
+                var service = Find(revision.Services, one => one.Spec.Name == name);
+                return await ServiceWrites.RestoreAsync(manager, state =>
+                {
+                    RequireToWrite(kind, name, state.ServiceNamed(name));
+                    return new RollbackTarget(state, revision).Resolve(service.Spec);
+                }, service.RegistryAuth, ct);
+            case StackChangeDto.ServiceName:
+                var serviceName = Find(revision.ServiceNames, one => one.Name == name);
+                return await manager.UntilAcceptedAsync(state => RestoreName(state, serviceName), ct);
+            case StackChangeDto.Secret or StackChangeDto.Config:
+                var file = Find(revision.Files, one => one.Name == name && RollbackTarget.KindOf(one) == kind);
+                await RestoreFileAsync(file, ct);
+                return [];
+            case StackChangeDto.Network:
+                RequireToWrite(kind, name, present: null);
+                var network = Find(revision.Networks, one => one.Spec.Name == name);
+                await NetworkWrites.CreateAsync(manager, network.Spec, ct);
+                return [];
+            default:
+                throw ApiException.Bad("kind: expected service, service-name, secret, config or network");
+        }
+
+        T Find<T>(ImmutableArray<T> objects, Func<T, bool> matches) => objects.FirstOrDefault(matches)
+            ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
+    }
+
+    private IEnumerable<Change> RestoreName(StateSnapshot state, ServiceNameSpec recorded)
+    {
+        var (present, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
+        RequireToWrite(StackChangeDto.ServiceName, recorded.Name, present);
+        var spec = new RollbackTarget(state, revision).Resolve(recorded);
+        spec = ServiceNameMapper.Read(state, ServiceNameMapper.Write(spec, spec.Network.Value));
+        if (present is not null)
+        {
+            var handover = PortHandover.Of(state, present, spec, now);
+            if (!handover.IsEmpty)
+                manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
+            return ServiceNameWrites.Update(state, present, spec, now).Concat(handover);
+        }
+        return ServiceNameWrites.Create(state, new ServiceNameRecord
+        {
+            Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), Namespace = manager.Namespace, Spec = spec,
+        });
+    }
+
+    private Task RestoreFileAsync(RecordedFile file, CancellationToken ct)
+    {
+        var kind = file.IsSecret ? FileKind.Secret : FileKind.Config;
+        var target = new RollbackTarget(manager.State, revision);
+        var present = target.Present(file);
+        RequireToWrite(kind.Name, file.Name, present);
+        var content = target.Content(file)
+            ?? throw ApiException.Missing($"version {file.Number} of {kind.Name} {file.Name} was removed");
+        if (present is not null)
+        {
+            // Each of these is restored or removed later, so no task combines the newer spec with the older content.
+            var deferred = new StackObjects(manager.State, revision.Stack).Services
+                .Where(service => !RollbackTarget.IsHook(service.Spec)).Select(service => service.Spec.Name);
+            return FileVersionWrites.AddAsync(manager, kind, present.Key, Restored, [.. deferred], ct);
+        }
+        var created = kind.New(FileId.From(manager.Ids.Next()), file.Name);
+        return TaskFileWrites.CreateAsync(manager, kind, Restored(created), ct);
+
+        TaskFile Restored(TaskFile version) => version with
+        {
+            Data = content.Data, IsTemplate = content.IsTemplate, Driver = content.Driver, Labels = file.Labels,
+        };
+    }
+
+    private void RequireToWrite(string kind, string name, IStoreObject? present)
+    {
+        var verb = present is null ? Verb.Create : Verb.Update;
+        manager.Require(new Permission(verb, kind), $"it is needed to restore {kind} {name}");
+        if (present is not null && StackObjects.StackOf(present) != revision.Stack)
+            throw ApiException.Conflict($"{kind} {name} already exists and does not belong to stack {revision.Stack}");
+    }
+}

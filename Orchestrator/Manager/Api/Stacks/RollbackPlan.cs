@@ -1,0 +1,132 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Api.Stacks;
+
+/// <summary>Lists the objects of a stack that differ from a revision. Pure; one instance for each request.</summary>
+/// <param name="state">the view of the stack's namespace</param>
+internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
+{
+    private readonly RollbackTarget _target = new(state, revision);
+    private readonly StackObjects _objects = new(state, revision.Stack);
+    private readonly List<StackChangeDto> _changes = [];
+    private readonly List<string> _warnings = [];
+    private readonly HashSet<FileId> _restoredFiles = [];
+
+    /// <exception cref="ApiException">the revision needs data that a user has removed</exception>
+    public StackRollbackDto Write()
+    {
+        var services = InStartOrder(revision.Services.Where(service => !RollbackTarget.IsHook(service.Spec)));
+        foreach (var network in revision.Networks.Select(network => network.Spec))
+            if (network.Labels.GetValueOrDefault(StackLabels.Namespace) == revision.Stack
+                && state.NetworkNamed(network.Name) is null)
+                Restore(StackChangeDto.Network, network.Name, present: null);
+        foreach (var file in StackRetention.FilesOf(state, revision))
+            AddFile(file, services);
+        foreach (var name in revision.ServiceNames)
+        {
+            var present = state.Named(StoredKinds.ServiceNames, name.Name);
+            if (present is null || !Canonical.Same(present.Spec, _target.Resolve(name)))
+                Restore(StackChangeDto.ServiceName, name.Name, present);
+        }
+        services.ForEach(AddService);
+        Remove(
+            StackChangeDto.Service,
+            _objects.Services.Where(one => !RollbackTarget.IsHook(one.Spec)).Select(one => one.Spec.Name),
+            revision.Services.Select(one => one.Spec.Name));
+        Remove(
+            StackChangeDto.ServiceName, _objects.ServiceNames.Select(one => one.Spec.Name),
+            revision.ServiceNames.Select(one => one.Name));
+        WarnOfScope();
+        return new StackRollbackDto
+        {
+            Revision = revision.Number,
+            Changes = _changes,
+            Services = [.. services.Select(service => service.Spec.Name)],
+            Warnings = _warnings,
+        };
+    }
+
+    /// <summary>The volumes and host paths that the tasks can write to.</summary>
+    public static IEnumerable<string> DataOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
+        .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch())
+        .Select(mount => mount.Source);
+
+    private static List<RecordedService> InStartOrder(IEnumerable<RecordedService> services)
+    {
+        var left = services.ToDictionary(service => service.Spec.Name, StringComparer.OrdinalIgnoreCase);
+        List<RecordedService> ordered = [];
+        foreach (var name in left.Keys.Order(StringComparer.Ordinal).ToList())
+            Visit(name);
+        return ordered;
+
+        void Visit(string name)
+        {
+            if (!left.Remove(name, out var service))
+                return;
+            foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
+                Visit(after.Service);
+            ordered.Add(service);
+        }
+    }
+
+    private void AddFile(RecordedFile file, List<RecordedService> services)
+    {
+        var (kind, present) = (RollbackTarget.KindOf(file), _target.Present(file));
+        if (_target.Content(file) is not { } content)
+        {
+            if (present is not null)
+                _warnings.Add($"{kind} {file.Name} keeps its present content: that of revision {revision.Number} was "
+                    + "removed");
+            else if (services.Exists(service => ServiceFiles.NamedBy(service.Spec).Any(one => one.Id == file.Id)))
+                throw ApiException.Missing($"revision {revision.Number} needs {kind} {file.Name}, which was removed: "
+                    + $"create it again with swarmnet {kind} create {file.Name} FILE");
+        }
+        else if (present is null || !RollbackTarget.HaveSameContent(present, content))
+        {
+            _restoredFiles.Add(file.Id);
+            Restore(kind, file.Name, present);
+        }
+        else if (_objects.Owns(present) && !present.Labels.SequenceEqual(file.Labels))
+            Restore(kind, file.Name, present);
+    }
+
+    private void AddService(RecordedService recorded)
+    {
+        var (spec, present) = (recorded.Spec, state.ServiceNamed(recorded.Spec.Name));
+        var hasFailed = present?.UpdateStatus is { HasFailed: true } or { State: UpdateState.RollbackPaused };
+        if (present is not null && !hasFailed && StackObjects.AreSame(present.Spec, _target.Resolve(spec))
+            && !ServiceFiles.NamedBy(spec).Any(file => _restoredFiles.Contains(file.Id)))
+            return;
+        Restore(StackChangeDto.Service, spec.Name, present);
+        foreach (var source in DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(mount => mount.Source)))
+            _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
+                + "data is kept, but not copied");
+    }
+
+    private void WarnOfScope()
+    {
+        var history = new StackRevisions(state, revision.Stack);
+        if (_changes.Count > 0 && history.HasExternalChanges)
+            _warnings.Add($"other commands changed the stack after revision {history.Newest!.Number}: the rollback "
+                + $"also reverts those changes, and keeps them as revision {history.Newest.Number + 1}");
+        var others = history.All.Where(one => one.Number > revision.Number).SelectMany(one => one.OtherNamespaces);
+        foreach (var space in others.Distinct())
+            _warnings.Add($"the stack's objects in namespace {space} are rolled back separately: see "
+                + $"swarmnet stack history -n {space} {revision.Stack}");
+    }
+
+    private void Restore(string kind, string name, IStoreObject? present) => _changes.Add(new()
+    {
+        Kind = kind, Name = name, Action = present is null ? StackChangeDto.Create : StackChangeDto.Update,
+    });
+
+    private void Remove(string kind, IEnumerable<string> present, IEnumerable<string> recorded) => _changes.AddRange(
+        present.Except(recorded, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal)
+            .Select(name => new StackChangeDto { Kind = kind, Name = name, Action = StackChangeDto.Remove }));
+}

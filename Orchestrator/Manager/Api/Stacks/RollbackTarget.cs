@@ -1,0 +1,86 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Api.Stacks;
+
+/// <summary>The objects of a revision, with the ids that their networks and files have now. Pure.</summary>
+/// <param name="state">the view of the stack's namespace</param>
+internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
+{
+    public static string KindOf(RecordedFile file) => file.IsSecret ? StackChangeDto.Secret : StackChangeDto.Config;
+
+    /// <summary>Like Helm, a rollback does not repeat the migrations of an earlier release.</summary>
+    public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
+
+    /// <summary>The version that has the file's name now.</summary>
+    public TaskFile? Present(RecordedFile file) => Named(file.Name, file.IsSecret);
+
+    /// <returns>null if a user has removed it</returns>
+    public TaskFile? Content(RecordedFile file) =>
+        FileVersions.Find(state, file.Id) ?? StackRetention.Pruned(state, revision.Stack, file.Id)?.File;
+
+    public static bool HaveSameContent(TaskFile one, TaskFile other) => one.IsTemplate == other.IsTemplate
+        && one.Data.Span.SequenceEqual(other.Data.Span)
+        && Canonical.Same(one.Driver ?? new DriverConfig(), other.Driver ?? new DriverConfig());
+
+    public ServiceNameSpec Resolve(ServiceNameSpec name) =>
+        name with { Network = new NetworkId(Network(name.Network.Value)) };
+
+    /// <summary>Forced restarts and an autoscaler's count are not rolled back.</summary>
+    public ServiceSpec Resolve(ServiceSpec spec)
+    {
+        var present = state.ServiceNamed(spec.Name);
+        var secrets = spec.Template.AllSecrets();
+        spec = ServiceFiles.With(spec, one => one with { Id = File(one, secrets.Contains(one)) });
+        spec = spec with
+        {
+            Labels = present is null || spec.Mode.IsJob ? WithoutUnmetHooks(spec) : spec.Labels,
+            Template = spec.Template with
+            {
+                Networks = [.. spec.Template.Networks.Select(one => one with { Network = Network(one.Network) })],
+                ForceUpdate = (present?.Spec ?? spec).Template.ForceUpdate,
+            },
+        };
+        return AutoscaledReplicas.ToStore(state, present, spec, isRollback: present is not null);
+    }
+
+    /// <summary>A hook that has since failed or been pruned does not run again, so nothing may wait for it.</summary>
+    private ImmutableSortedDictionary<string, string> WithoutUnmetHooks(ServiceSpec spec)
+    {
+        var awaited = ServiceOptions.DependsOn.Of(spec);
+        var kept = awaited.RemoveAll(after => after.Condition == StartCondition.Completed
+            && state.ServiceNamed(after.Service)?.Job?.Newest?.Outcome != JobOutcome.Complete
+            && revision.Services.Any(service => service.Spec.Name == after.Service && IsHook(service.Spec)));
+        if (kept.Length == awaited.Length)
+            return spec.Labels;
+        var label = ServiceOptions.DependsOn.Label;
+        var text = string.Join(',', kept.Select(after => $"{after.Service}:{StartOrder.Word(after.Condition)}"));
+        return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, text);
+    }
+
+    /// <returns>the name if the network does not exist, so that a refusal names it</returns>
+    private string Network(string id)
+    {
+        if (state.Network(new NetworkId(id)) is not null
+            || revision.Networks.FirstOrDefault(network => network.Id.Value == id) is not { } recorded)
+            return id;
+        return state.NetworkNamed(recorded.Spec.Name)?.Key ?? recorded.Spec.Name;
+    }
+
+    /// <summary>A reference follows its name, unless the service was on another version than the stack.</summary>
+    private FileId File(FileReference reference, bool isSecret)
+    {
+        var own = revision.Files.FirstOrDefault(file => file.Name == reference.Name && file.IsSecret == isSecret);
+        var keepsVersion = own is null ? reference.IsPinned : own.Id != reference.Id;
+        return keepsVersion && FileVersions.Find(state, reference.Id) is not null
+            ? reference.Id
+            : Named(reference.Name, isSecret)?.Id ?? reference.Id;
+    }
+
+    private TaskFile? Named(string name, bool isSecret) => isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
+}

@@ -1,0 +1,143 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Stacks;
+
+/// <summary>What managers know about a stack's past. It has the permissions of services.</summary>
+internal sealed class StackEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/stacks/{id}";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet($"{Path}/revisions", ListAsync).Requires(Verb.Read, "service");
+        routes.MapDelete($"{Path}/revisions", RemoveAsync).Requires(Verb.Delete, "service");
+        routes.MapPost($"{Path}/begin", http => RecordAsync(http, begins: true)).Requires(Verb.Update, "service");
+        routes.MapPost($"{Path}/finish", http => RecordAsync(http, begins: false)).Requires(Verb.Update, "service");
+        routes.MapPost($"{Path}/plan-rollback", PlanAsync).OnlyReads().Requires(Verb.Rollback, "service");
+        routes.MapPost($"{Path}/restore", RestoreAsync).Requires(Verb.Rollback, "service");
+        routes.MapGet("/swarmnet/v1/services/{id}/ignored-host-access", IgnoredAsync).Requires(Verb.Read, "service");
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var (manager, stack) = Target(http);
+        var state = manager.State;
+        return Respond.JsonAsync(
+            http, StackRevisionMapper.Write(state, HistoryOf(state, stack)),
+            StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var (manager, stack) = Target(http);
+        await manager.UntilAcceptedAsync(
+            state => new StackObjects(state, stack).Services.Any()
+                ? throw ApiException.Conflict($"stack {stack} still has services", ErrorCodes.InUse)
+                : StackRetention.Delete(state, stack, new StackRevisions(state, stack).All),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private async Task RecordAsync(HttpContext http, bool begins)
+    {
+        var (manager, stack) = Target(http);
+        var rollback = http.Number("rollback", "revision")
+            ?? throw ApiException.Bad("rollback: a revision number is required, or 0 for a deployment");
+        var request = new StackRevision
+        {
+            Stack = stack,
+            Namespace = manager.Namespace,
+            Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
+            MadeBy = manager.State.Access is null ? "" : manager.Caller.Name,
+            RollbackTo = rollback == 0 ? null : rollback,
+            OtherNamespaces = [.. http.Argument("others").Split(',', StringSplitOptions.RemoveEmptyEntries)],
+        };
+        if (!request.OtherNamespaces.All(Namespaces.IsValid))
+            throw ApiException.Bad($"others: a namespace's name has {Namespaces.Rule}");
+        await manager.UntilAcceptedAsync(state =>
+        {
+            if (begins && request.RollbackTo is not null)
+                Find(state, stack, request.RollbackTo);
+            var history = new StackRevisions(state, stack);
+            return begins ? history.Begin(request) : history.Finish(request);
+        }, http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private async Task PlanAsync(HttpContext http)
+    {
+        var (manager, stack) = Target(http);
+        var revision = Find(manager.State, stack, http.Number("to", "revision"));
+        var plan = await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted);
+        await Respond.JsonAsync(http, plan, StackHistoryJson.Wire.StackRollbackDto);
+    }
+
+    private async Task RestoreAsync(HttpContext http)
+    {
+        var (manager, stack) = Target(http);
+        var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
+        var (kind, name) = (http.Argument("kind"), http.Argument("name"));
+        manager.Audit?.Name = $"{kind} {name} of stack {stack}";
+        var writes = new RestoreWrites(manager, Find(manager.State, stack, number));
+        var warnings = await writes.RestoreAsync(kind, name, http.RequestAborted);
+        await Respond.JsonAsync(
+            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
+    }
+
+    private Task IgnoredAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        var service = Lookups.Service(state, http.RouteText("id"));
+        AgentAbilities requested;
+        try
+        {
+            requested = NodeAllowances.Parse(http.Argument("requested"));
+        }
+        catch (FormatException e)
+        {
+            throw ApiException.Bad($"requested: {e.Message}");
+        }
+        var ignored = NodeAllowances.Format(IgnoredHostAccess.Of(state, service, requested));
+        return Respond.JsonAsync(
+            http, new IgnoredHostAccessDto { Ignored = ignored.Split(',', StringSplitOptions.RemoveEmptyEntries) },
+            StackHistoryJson.Wire.IgnoredHostAccessDto);
+    }
+
+    private (ManagerContext Manager, string Stack) Target(HttpContext http)
+    {
+        var (manager, stack) = (context.RequireManager(http), http.RouteText("id"));
+        manager.Audit?.Name = $"stack {stack}";
+        ClusterLevel.Require(manager, Formats.DataSafety, "stack history and rollback");
+        return (manager, stack);
+    }
+
+    private static StackRevisions HistoryOf(StateSnapshot state, string stack)
+    {
+        var history = new StackRevisions(state, stack);
+        if (history.Newest is not null)
+            return history;
+        throw ApiException.Missing(new StackObjects(state, stack).All.Any()
+            ? $"stack {stack} has no history yet: its next deployment with swarmnet also records its present state"
+            : $"nothing found in stack: {stack}");
+    }
+
+    /// <param name="number">null for the default target of a rollback</param>
+    private static StackRevision Find(StateSnapshot state, string stack, ulong? number)
+    {
+        var history = HistoryOf(state, stack);
+        var hint = $"see swarmnet stack history {stack}";
+        number ??= history.Previous
+            ?? throw ApiException.Bad($"stack {stack} has no earlier successful revision: {hint}");
+        return history.All.FirstOrDefault(revision => revision.Number == number && !revision.IsOpen)
+            ?? throw ApiException.Missing($"stack {stack} has no stored revision {number}: {hint}");
+    }
+}

@@ -1,0 +1,86 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Manager.Api.Stacks;
+
+/// <summary>Describes a stack's history. Secrets and configs appear only with their version numbers. Pure.</summary>
+internal static class StackRevisionMapper
+{
+    /// <summary>Oldest first.</summary>
+    public static IReadOnlyList<StackRevisionDto> Write(StateSnapshot state, StackRevisions history) =>
+    [
+        .. history.All.Select((revision, index) => new StackRevisionDto
+        {
+            Number = revision.Number,
+            CreatedAt = revision.Meta.CreatedAt,
+            Current = index == history.All.Count - 1,
+            Status = revision switch
+            {
+                { IsOpen: true } => "unfinished",
+                _ when history.HasFailed(revision) => "failed",
+                { IsExternal: true } => "external",
+                _ => "deployed",
+            },
+            MadeBy = Wire.OrNull(revision.MadeBy),
+            RollbackTo = revision.RollbackTo,
+            Changes = Between(
+                state, index == 0 ? new() { Stack = revision.Stack } : history.All[index - 1],
+                revision.IsOpen ? new StackObjects(state, revision.Stack).RecordIn(revision) : revision),
+        }),
+    ];
+
+    private static IReadOnlyList<StackChangeDto> Between(StateSnapshot state, StackRevision before, StackRevision after)
+    {
+        return
+        [
+            .. Compare(StackChangeDto.Service, one => one.Services.Select(service => service.Spec), spec => spec.Name,
+                (old, next) => OfService(state, old, next)),
+            .. Compare(StackChangeDto.ServiceName, one => one.ServiceNames, name => name.Name,
+                (old, next) => old is not null && Canonical.Same(old, next) ? null : []),
+            .. Compare(StackChangeDto.Secret, one => Files(one, isSecret: true), file => file.Name, OfFile),
+            .. Compare(StackChangeDto.Config, one => Files(one, isSecret: false), file => file.Name, OfFile),
+        ];
+
+        IEnumerable<RecordedFile> Files(StackRevision revision, bool isSecret) =>
+            StackRetention.FilesOf(state, revision).Where(file => file.IsSecret == isSecret);
+
+        // The fields of an unchanged object are null.
+        IEnumerable<StackChangeDto> Compare<T>(
+            string kind, Func<StackRevision, IEnumerable<T>> objects, Func<T, string> nameOf,
+            Func<T?, T, IReadOnlyList<SpecChangeDto>?> fieldsOf) where T : class
+        {
+            var earlier = objects(before).ToDictionary(nameOf, StringComparer.Ordinal);
+            foreach (var next in objects(after))
+            {
+                var action = earlier.Remove(nameOf(next), out var old) ? StackChangeDto.Update : StackChangeDto.Create;
+                if (fieldsOf(old, next) is { } fields)
+                    yield return new() { Kind = kind, Name = nameOf(next), Action = action, Fields = fields };
+            }
+            foreach (var name in earlier.Keys.Order(StringComparer.Ordinal))
+                yield return new() { Kind = kind, Name = name, Action = StackChangeDto.Remove };
+        }
+    }
+
+    private static IReadOnlyList<SpecChangeDto>? OfService(StateSnapshot state, ServiceSpec? old, ServiceSpec next)
+    {
+        if (old is null)
+            return [new() { Field = "TaskTemplate.ContainerSpec.Image", After = next.Template.Container.Image }];
+        return StackObjects.AreSame(old, next)
+            ? null
+            : [.. SpecDifferences.Between(state, old, next).Where(one => one.Field != $"Labels.{StackLabels.Image}")];
+    }
+
+    private static IReadOnlyList<SpecChangeDto>? OfFile(RecordedFile? old, RecordedFile next)
+    {
+        if (old is null)
+            return [];
+        if (old.Id != next.Id)
+            return [new() { Field = "Version", Before = $"{old.Number}", After = $"{next.Number}" }];
+        return Canonical.Same(old, next) ? null : [];
+    }
+}
