@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Images;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Client.Transport;
 using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -11,20 +10,6 @@ internal sealed class StackBuild(Invocation run) : IDisposable
     public const string FlagName = "--build";
 
     private readonly List<ImageSource> _built = [];
-
-    /// <inheritdoc cref="ComposeInput.Namespace"/>
-    public static async Task<string> NamespaceAsync(Invocation run, CancellationToken ct)
-    {
-        try
-        {
-            var name = await TargetNamespaces.CurrentAsync(run, ct);
-            return name == TargetNamespaces.Default ? "" : name;
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
-        {
-            return ""; // a manager without namespaces
-        }
-    }
 
     /// <summary>Builds the images, and writes their names into the plan's specs. The cluster is not changed.</summary>
     /// <param name="builds">false: services only keep the images of earlier builds</param>
@@ -98,11 +83,5 @@ internal sealed class StackBuild(Invocation run) : IDisposable
             foreach (var container in task.Containers().Where(container => container.Image == tag))
                 container.Image = $"{tag}@{image.Digest}";
         }
-    }
-
-    public static async Task RunAsync(Invocation run, StackPlan plan, CancellationToken ct)
-    {
-        using var images = await PrepareAsync(run, plan, builds: true, ct);
-        await images.PushAsync(ct);
     }
 }
