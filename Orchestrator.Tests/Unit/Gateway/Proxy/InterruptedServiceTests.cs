@@ -47,10 +47,12 @@ internal sealed class InterruptedServiceTests
         using var socket = new ClientWebSocket();
         await socket.ConnectAsync(new Uri($"ws://{Host}/"), rig.Client, limit.Token);
         rig.Apply(Interrupted((await rig.TaskAsync("other")).Spec));
+        rig.Time.Advance(TimeSpan.FromSeconds(8));
         await socket.SendAsync(new byte[1], WebSocketMessageType.Binary, true, limit.Token);
         Assert.That((await socket.ReceiveAsync(new byte[8], limit.Token)).Count, Is.EqualTo(1));
 
         rig.Apply(Interrupted());
+        rig.Time.Advance(TimeSpan.Zero);
         await Assert.ThatAsync(
             () => socket.ReceiveAsync(new byte[8], limit.Token), Throws.InstanceOf<WebSocketException>());
     }
