@@ -20,7 +20,10 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         var reader = new ServiceObserver(run, printer);
         var failures = new FailureReporter(run, printer);
         var tracker = new ConvergenceTracker(isRollback);
-        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line));
+        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line))
+        {
+            OutageWarnings = () => OutageWarnings.Of(LastSeen),
+        };
         try
         {
             return await poller.WithinAsync(timeout, PollAsync, ct)

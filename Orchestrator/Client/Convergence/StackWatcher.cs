@@ -25,7 +25,10 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             name => name, name => new ConvergenceTracker(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
         var reader = new ServiceObserver(run, printer);
         var failures = new FailureReporter(run, printer);
-        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line));
+        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line))
+        {
+            OutageWarnings = () => _last.SelectMany(service => OutageWarnings.Of(service.Seen)),
+        };
         try
         {
             return await poller.WithinAsync(timeout, PollAsync, ct)
