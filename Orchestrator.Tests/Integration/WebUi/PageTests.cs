@@ -67,6 +67,20 @@ internal sealed class PageTests
     }
 
     [Test]
+    public async Task A_failure_shows_its_output_until_a_later_revision_fixes_it()
+    {
+        var service = ServiceSpecs.Service("db", 2, "sh", "-c", "test -n \"$FIXED\" && exec sleep 6000; echo no password; exit 1");
+        service["TaskTemplate"]!["RestartPolicy"] = new JsonObject { ["Condition"] = "none" };
+        await _daemon.Api.CreateAsync(service);
+        var page = await OpenAsync();
+        await Expect(page.GetByText("failed 2 times")).ToBeVisibleAsync();
+        await Expect(page.GetByLabel("Last log lines")).ToHaveTextAsync("no password");
+
+        (await _daemon.SwarmnetAsync("service", "update", "-d", "--update-parallelism", "0", "--env-add", "FIXED=1", "db")).Succeeded();
+        await Expect(page.GetByText("Nothing is pending or failing")).ToBeVisibleAsync();
+    }
+
+    [Test]
     public async Task The_usage_tab_plots_the_history_with_its_gaps_and_marks()
     {
         var key = HistoryRow.KeyOf(new ServiceId(await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 0, "sleep", "6000"))));

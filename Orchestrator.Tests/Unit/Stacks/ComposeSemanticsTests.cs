@@ -73,7 +73,7 @@ public sealed class ComposeSemanticsTests
         var id = plane.AddService("db", 1, spec => WithAliases(spec, "db"));
         plane.Converge();
         var before = plane.Running(id).Single().Id;
-        plane.UpdateService(id, spec => WithAliases(spec, "db", "pg"), template: true);
+        plane.UpdateService(id, spec => WithAliases(spec, "db", "pg"));
         plane.Converge();
         Assert.That(plane.Wanted(id).Single().Id == before, Is.EqualTo(isKept));
 

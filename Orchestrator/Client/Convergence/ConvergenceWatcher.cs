@@ -59,7 +59,8 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         var next = verdict.Kind switch
         {
             VerdictKind.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
-            VerdictKind.Ended => $"See the task logs: swarmnet service logs {service.Name}",
+            VerdictKind.Ended => $"See the task logs: swarmnet service logs {service.Name}\n"
+                + $"Run it again: swarmnet service update --force {service.Name}",
             _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
         };
         return new CliException(ExitCode.NotConverged, what, Reasons(progress), next);

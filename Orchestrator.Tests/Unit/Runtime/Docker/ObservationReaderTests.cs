@@ -26,6 +26,16 @@ public sealed class ObservationReaderTests
     }
 
     [Test]
+    public void The_health_output_is_the_last_line_of_a_failed_check()
+    {
+        var seen = Inspect("""
+            "State":{"Status":"exited","Health":{"Status":"unhealthy","Log":[
+              {"ExitCode":1,"Output":"connecting\nrefused\n"},{"ExitCode":0,"Output":"ok"},{"ExitCode":137,"Output":""}]}}
+            """)!;
+        Assert.That(seen.HealthOutput, Is.EqualTo("refused"));
+    }
+
+    [Test]
     public void A_container_that_failed_to_start_is_created_and_says_why()
     {
         var seen = Inspect("""
