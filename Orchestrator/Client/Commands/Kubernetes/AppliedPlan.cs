@@ -17,7 +17,7 @@ internal sealed record AppliedPlan(
     /// <exception cref="ComposeException">errors in the other objects</exception>
     public static AppliedPlan Of(
         string space, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> mayLeaveOut,
-        IReadOnlyList<ExistingObject>? existing = null)
+        IReadOnlyList<ExistingObject> existing)
     {
         var objects = stored.ToDictionary(one => one.Source.Path, StringComparer.Ordinal);
         var read = new Dictionary<string, Manifest>(StringComparer.Ordinal);
@@ -27,7 +27,7 @@ internal sealed record AppliedPlan(
             {
                 foreach (var (path, one) in objects.Where(pair => !read.ContainsKey(pair.Key)))
                     read[path] = one.Read();
-                return Translate(space, objects.Keys.Select(path => read[path]).Concat(given), existing ?? [])
+                return Translate(space, objects.Keys.Select(path => read[path]).Concat(given), existing)
                     with { Invalid = invalid.ToImmutable() };
             }
             catch (ComposeException e)

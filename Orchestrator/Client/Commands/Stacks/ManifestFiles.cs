@@ -39,9 +39,6 @@ internal static partial class ManifestFiles
             : manifests;
     }
 
-    public static ManifestPlan Plan(Invocation run, string stack, string space, ImmutableArray<Manifest> manifests) =>
-        Plan(run, stack, space, manifests, []);
-
     /// <summary>Prints the warnings.</summary>
     public static ManifestPlan Plan(
         Invocation run, string stack, string space, ImmutableArray<Manifest> manifests,

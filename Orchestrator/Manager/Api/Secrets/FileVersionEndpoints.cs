@@ -32,7 +32,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
         await AnswerAsync(http, await FileVersionWrites.AddAsync(
             manager, kind, http.RouteText("id"), present => TaskFileMapper.ReadNext(kind, present, sent),
-            $"{http.Request.Query["deferred"]}".Split(','), http.RequestAborted));
+            http.Argument("deferred").Split(','), http.RequestAborted));
     }
 
     private async Task RollBackAsync(HttpContext http) => await AnswerAsync(http, await FileVersionWrites.RollBackAsync(
