@@ -232,7 +232,7 @@ internal static class DocumentedRoutes
             new($"POST /{kind}s/{{id}}/versions", $"rotate{title}", $"Rotate a {kind}")
             {
                 Description = statuses,
-                Parameters = [id],
+                Parameters = [id, new("deferred", "Comma-separated names of services that keep their version until the caller updates them.")],
                 Request = RouteBody.Of(WireJson.Default.TaskFileSpecDto),
                 Response = RouteBody.Of(WireJson.Default.TaskFileCreateResponseDto),
                 Successes = [200, 201],

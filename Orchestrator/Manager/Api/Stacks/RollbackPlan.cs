@@ -55,7 +55,9 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     /// <summary>The volumes and host paths that the tasks can write to.</summary>
     public static IEnumerable<string> DataOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
         .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch())
-        .Select(mount => mount.Source);
+        .Select(SourceOf);
+
+    private static string SourceOf(Mount mount) => Path.TrimEndingDirectorySeparator(mount.Source);
 
     private static List<RecordedService> InStartOrder(IEnumerable<RecordedService> services)
     {
@@ -104,7 +106,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             && !ServiceFiles.NamedBy(spec).Any(file => _restoredFiles.Contains(file.Id)))
             return;
         Restore(StackChangeDto.Service, spec.Name, present);
-        foreach (var source in DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(mount => mount.Source)))
+        foreach (var source in DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
     }
