@@ -95,12 +95,13 @@ public sealed class UploadedPathTests
     [TestCase("./data:/d", "/srv/shop/data:/d")]
     [TestCase("./data:/new ./data/wal:/w ./other:/o", "/srv/shop/data:/new /srv/shop/data/wal:/w shop_path.other:/o")]
     [TestCase("./data/wal:/w", "/srv/shop/data/wal:/w")]
-    public async Task A_path_that_a_release_mounted_stays(string volumes, string mounts)
+    [TestCase("./data:/d", "/srv/shop/data:/d", "/db")]
+    public async Task A_path_that_a_release_mounted_stays(string volumes, string mounts, string below = "")
     {
         _user = await _host.CreateUserAsync("root", "admin");
-        Expect(201, await _host.PostAsync("/services/create", """
+        Expect(201, await _host.PostAsync("/services/create", $$"""
             {"Name":"shop_app","Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"ContainerSpec":
-             {"Image":"app","Mounts":[{"Type":"bind","Source":"/srv/shop/data","Target":"/d"}]}}}
+             {"Image":"app","Mounts":[{"Type":"bind","Source":"/srv/shop/data{{below}}","Target":"/d{{below}}"}]} } }
             """));
         await DeployAsync(volumes, "data/a=1");
         Assert.That((Mounts, Files), Is.EqualTo((mounts, "")));

@@ -93,10 +93,12 @@ internal sealed class DeployedPaths(
                 Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = name, Writable = !mount.ReadOnly,
             };
 
-        // The file may now mount only a part of the folder.
+        // The file may now mount a part of the folder, or a folder above it.
         string? Guess(ServiceSpecDto spec, MountDto mount) => (
             from path in plan.ProjectPaths
-            from name in PathNames.WithParents(path.Value)
+            let inside = wanted[path.Key].Where(use => use.Name == spec.Name)
+                .Select(use => PathNames.Within(use.Target!, mount.Target!)).OfType<string>()
+            from name in PathNames.WithParents(path.Value).Union(inside.Select(rest => Path.Join(path.Value, rest)))
             let end = string.Concat(
                 name.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part))
             let isSameMount = name == path.Value && wanted[path.Key].Contains((spec.Name, mount.Target))
