@@ -12,12 +12,13 @@ public sealed class InterruptedDeploymentTests
         var (before, after) = kind == "compose" ? ComposeFiles() : Manifests();
         var command = kind == "apply" ? Apply : Deploy;
         var results = new List<string[]>();
+        var stride = TestScale.Choose(sample: 4, all: 1, longRun: 1);
         for (var isInterrupted = true; isInterrupted;)
         {
             await using var rig = await DeploymentRig.StartAsync("""{"Tasks":6}""");
             await rig.OkAsync(command, before);
             var manager = rig.Host.Context.Manager!;
-            var failure = new Failure(rig.Host.Proposer, results.Count);
+            var failure = new Failure(rig.Host.Proposer, results.Count * stride);
             if (losesLeader)
                 rig.Host.Context.Manager = manager with { Proposer = failure };
             else
@@ -34,7 +35,7 @@ public sealed class InterruptedDeploymentTests
             await rig.OkAsync(command, after);
             Assert.That(rig.Host.State, Is.SameAs(completed), $"interruption {results.Count}");
         }
-        Assert.That(results, Has.Count.GreaterThan(8).And.All.EqualTo(results[^1]));
+        Assert.That(results, Has.Count.GreaterThan(8 / stride).And.All.EqualTo(results[^1]));
     }
 
     private static (string, string) ComposeFiles() => (
