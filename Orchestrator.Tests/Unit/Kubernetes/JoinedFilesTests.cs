@@ -16,7 +16,7 @@ public sealed class JoinedFilesTests
 
     private static readonly string[] Forms =
     [
-        Plain, $"---\n# note\n{Plain}", $"kind: ConfigMap\napiVersion: v1\ndata:\n  k: '{Value}'\nmetadata:\n  name: NAME",
+        Plain, $"---\n# note\n{Plain}", $"kind: ConfigMap\n  \napiVersion: v1\ndata:\n  k: '{Value}'\nmetadata:\n  name: NAME",
         $"{{\n\"apiVersion\": \"v1\", \"kind\": \"ConfigMap\",\n\"metadata\": {{\"name\": \"NAME\"}}, \"data\": {{\"k\": \"{Value}\"}}\n}}",
     ];
 

@@ -127,8 +127,8 @@ internal sealed partial class JoinedFiles(string text, ComposeFile file, Problem
     [GeneratedRegex(
         """
         ^---(?=\s|\z) | ^(?:apiVersion|kind|metadata|items)(?=:)
-        | apiVersion(?<![ ].{10})(?=:[ ].{1,99}\n(?:kind|data|items|metadata):)
-        | kind(?<![ ].{4})(?=:[ ].{1,99}\n(?:apiVersion|metadata):)
+        | apiVersion(?<![ ].{10})(?=:[ ].{1,99}\n(?>[ ]*(?:\#.*)?\n){0,9}(?:kind|data|items|metadata):)
+        | kind(?<![ ].{4})(?=:[ ].{1,99}\n(?>[ ]*(?:\#.*)?\n){0,9}(?:apiVersion|metadata):)
         | ^\{(?!\{) | \{(?<![ \[,:].|[ ]["'].)(?=\s{0,16}"(?:apiVersion|kind)")
         """, RegexOptions.Multiline | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Boundary();

@@ -121,14 +121,17 @@ internal sealed partial class YamlReader
         foreach (var (index, line) in _text.Split('\n').Index().Skip((int)at.Line - 2).Take(3))
         {
             var place = new ComposePlace(_file, _linesBefore + index + 1);
-            if (line.StartsWith("```", StringComparison.Ordinal))
-                return _problems.Fatal(place, "this line is a Markdown code fence: remove the lines with ```");
+            if (CodeFence().IsMatch(line))
+                return _problems.Fatal(place, "this line has a Markdown code fence (```): remove both fences");
             if (UnquotedTemplate().IsMatch(line))
                 return _problems.Fatal(place, "this line has an unrendered template: render the file first, as with "
                     + "helm template, or quote a value that starts with {{");
         }
         return null;
     }
+
+    [GeneratedRegex(@"(?<! )```\w*\s*$")]
+    private static partial Regex CodeFence();
 
     [GeneratedRegex("""^(?:[^#"']*[:-] )? *\{\{""")]
     private static partial Regex UnquotedTemplate();
