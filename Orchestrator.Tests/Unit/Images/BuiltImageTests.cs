@@ -24,6 +24,10 @@ public sealed class BuiltImageTests
         Assert.That(await BuildAsync(space, "build: ."), Does.Contain($"no node received {tag}"));
 
     [Test]
+    public async Task An_administrator_builds_a_stated_tag_under_that_name([Values("default", "red")] string space) =>
+        Assert.That(await BuildAsync(space, "build: ., image: 'site:1'"), Does.Contain("no node received site:1"));
+
+    [Test]
     public async Task A_build_cannot_move_a_tag_that_another_namespace_runs()
     {
         await PushAsync("site:1", 1);

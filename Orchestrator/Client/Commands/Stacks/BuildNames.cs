@@ -19,23 +19,33 @@ internal static class BuildNames
         var pushed = await PrivateTagsAsync(run, ct);
         if ((built.Count == 0 && pushed.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
             return names;
-        // Scripts refer to an administrator's builds in the default namespace by their plain names.
-        var buildsPrivately = caller.Permissions.Contains("create built-image")
-            && (caller.Namespace != TargetNamespaces.Default || !caller.Permissions.Contains("create image"));
         var stored = await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
         var running = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
             .ToHashSet();
+        var generated = plan.Services.Select(service => $"{service.Spec.Name}:latest")
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
+            var buildsPrivately = BuildsPrivately(caller, isGenerated: generated.Contains(ImageName.NamesOf(image)[^1]));
             var own = PrivateImages.NameOf(caller.Namespace, image);
             var runsOwn = running.Contains(PrivateImages.RepositoryOf(own));
             // Another stack's build never stands in for an image that this one takes from a registry.
-            var expectsBuild = buildsPrivately && plan.BuildableImages.Contains(image)
+            var expectsBuild = (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
+                && plan.BuildableImages.Contains(image)
                 && !running.Contains(PrivateImages.RepositoryOf(image));
             if (built.Contains(image) ? buildsPrivately || runsOwn : pushed.Contains(own) && (runsOwn || expectsBuild))
                 names[image] = own;
         }
         return names;
+    }
+
+    /// <summary>Scripts and other stacks refer to an administrator's builds by the names in the file.</summary>
+    private static bool BuildsPrivately(IdentityDto caller, bool isGenerated)
+    {
+        if (!caller.Permissions.Contains("create built-image"))
+            return false;
+        return !caller.Permissions.Contains("create image")
+            || (isGenerated && caller.Namespace != TargetNamespaces.Default);
     }
 
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>
