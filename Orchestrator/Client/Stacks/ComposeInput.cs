@@ -16,9 +16,6 @@ public sealed record ComposeInput
     /// <summary>The images of services with a <c>build</c> section will be built.</summary>
     public bool Builds { get; init; }
 
-    /// <summary>Part of the generated names of built images, whose tags are cluster-wide. Empty for default.</summary>
-    public string Namespace { get; init; } = "";
-
     /// <summary>The present folder.</summary>
     public required string Folder { get; init; }
 

@@ -25,11 +25,11 @@ internal static class ComposeFiles
     public static InputFiles Of(Invocation run) => new(run.Context, run.List(Files));
 
     /// <summary>Warnings are told, and all errors together thrown.</summary>
-    public static StackPlan Plan(Invocation run, InputFiles files, string stack, bool builds, string space)
+    public static StackPlan Plan(Invocation run, InputFiles files, string stack, bool builds)
     {
         var input = InputOf(files, stack) with
         {
-            Profiles = [.. run.List(Profiles)], Builds = builds, Namespace = space,
+            Profiles = [.. run.List(Profiles)], Builds = builds,
         };
         var plan = Read(run, () => StackPlanner.Plan(input), areManifests: false);
         Tell(run, plan.Warnings);

@@ -70,7 +70,7 @@ internal static class StackDeploy
             var stack = await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct);
             return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(ct);
         }
-        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds, "");
+        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds);
         using var images = await StackBuild.PrepareAsync(run, plan, builds, ct);
         var space = await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
         var deployment = new StackDeployment([space], run.Out);

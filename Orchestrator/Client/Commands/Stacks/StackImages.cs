@@ -25,16 +25,15 @@ internal static class StackImages
     }
 
     /// <summary>Writes them into the wanted specification.</summary>
-    /// <param name="isBuilt">the main image was just built and pushed, so its tag is always resolved</param>
     public static async Task<ServiceStep> ChooseAsync(
-        Invocation run, ServiceStep step, bool isBuilt, CancellationToken ct)
+        Invocation run, ServiceStep step, CancellationToken ct)
     {
         var before = step.Before?.Spec.TaskTemplate;
         var (registry, auth) = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
         if (auth == RegistryCredentials.None && before is not null)
             auth = null; // those that are stored may do
         var when = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
-        await PinAsync(step.Wanted, before, isBuilt ? ImageFlags.Always : when);
+        await PinAsync(step.Wanted, before, when);
         foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? [])
         {
             var old = before?.Pod?.Containers?.FirstOrDefault(one => one.Name == container.Name);

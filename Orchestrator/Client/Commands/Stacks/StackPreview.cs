@@ -23,7 +23,7 @@ internal static class StackPreview
         ComposeFiles.Tell(run, conflicts[false]);
         if (conflicts[true].Any())
             throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
-        return MapServicesAsync(plan, steps, step => StackImages.ChooseAsync(run, step, isBuilt: false, ct));
+        return MapServicesAsync(plan, steps, step => StackImages.ChooseAsync(run, step, ct));
     }
 
     /// <exception cref="CliException">lists the errors of all services</exception>
