@@ -118,8 +118,10 @@ internal sealed class LeaderLoops
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);
         loops.Start("certificates", Certificates().RunAsync);
-        loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids,
-            _context.Logging.For("Leader.Volumes.VolumeMoveLoop")).RunAsync);
+        loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids)
+        {
+            Logger = _context.Logging.For("Leader.Volumes.VolumeMoveLoop"),
+        }.RunAsync);
         loops.Start("images", new ImageLoop(
             _store, _fenced, streams, _context.Time, _context.Logging.For("Leader.Images.ImageLoop")).RunAsync);
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)

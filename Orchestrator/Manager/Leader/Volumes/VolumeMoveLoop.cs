@@ -12,7 +12,7 @@ namespace Orchestrator.Manager.Leader.Volumes;
 /// other, so that two moves cannot both use up a service's budget of unavailable tasks.
 /// </summary>
 internal sealed class VolumeMoveLoop(
-    StateStore store, IProposer proposer, INodeStreams streams, TimeProvider clock, IdSource ids, ILogger logger)
+    StateStore store, IProposer proposer, INodeStreams streams, TimeProvider clock, IdSource ids)
 {
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
 
@@ -24,16 +24,19 @@ internal sealed class VolumeMoveLoop(
 
     private static readonly TableSet Inputs = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
 
-    private readonly WatchLoop _loop = new("moves", store, clock, logger) { Debounce = IdleInterval };
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
     private readonly Signal _stepEnded = new(clock);
     private Task _signalled = Task.CompletedTask;
+
+    public required ILogger Logger { private get; init; }
+
+    private WatchLoop Loop => field ??= new("moves", store, clock, Logger) { Debounce = IdleInterval };
 
     public async Task RunAsync(CancellationToken ct)
     {
         try
         {
-            await _loop.RunAsync(StepAllAsync, ct);
+            await Loop.RunAsync(StepAllAsync, ct);
         }
         finally
         {
@@ -82,7 +85,7 @@ internal sealed class VolumeMoveLoop(
                     && Draining.MoveRequestOf(node) is not null
                     && DrainMoves.Next(current, node, ids.Next(), clock.GetUtcNow()) is { IsEmpty: false } changes)
                 {
-                    await _loop.TryProposeAsync(proposer, changes, ct);
+                    await Loop.TryProposeAsync(proposer, changes, ct);
                     hasActed = true;
                 }
         return hasActed;
@@ -96,7 +99,7 @@ internal sealed class VolumeMoveLoop(
         var (changes, command) = new MoveStep(state, move, transfer?.Status, clock.GetUtcNow()).Decide();
         if (command == TransferCommand.Close && _transfers.Remove(id))
             await transfer!.DisposeAsync();
-        if (!changes.IsEmpty && !await _loop.TryProposeAsync(proposer, changes, ct))
+        if (!changes.IsEmpty && !await Loop.TryProposeAsync(proposer, changes, ct))
             return true;
         if (command == TransferCommand.Open)
             _transfers.Add(id, Open(state, move));
