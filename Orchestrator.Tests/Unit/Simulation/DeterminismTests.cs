@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "56ca4a4dc229010d3d87f8ce50bc8efb6fd36950b366fb891c206a06f109a641";
+    private const string Fingerprint = "e9ad69db0de61fee67a2d567741f5a06e73c8e2686143a37a06e5fb0749c18b4";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()

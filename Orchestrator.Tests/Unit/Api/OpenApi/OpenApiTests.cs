@@ -65,7 +65,7 @@ public sealed class OpenApiTests
     public async Task A_read_responds_as_described(string route)
     {
         await PopulateAsync();
-        var answer = await CheckAsync(route);
+        var answer = await CheckAsync(route, route.EndsWith("/ignored-host-access", StringComparison.Ordinal) ? "?requested=devices" : "");
         Assert.That(answer.Body.Trim(), Is.Not.EqualTo("[]").And.Not.EqualTo("{}"), "an empty response fits any type: extend PopulateAsync");
     }
 
@@ -145,6 +145,7 @@ public sealed class OpenApiTests
             Name = "web", Issuer = "https://issuer.invalid", Audience = "web", SignIn = true, UserClaim = "sub", GroupsClaim = "groups",
         }));
         var service = _host.State.ServiceNamed("web")!;
+        await _host.ApplyAsync(Change.Create(new StackRevision { Stack = "web", Number = 1, Services = [new() { Spec = service.Spec }] }));
         _host.Logs.End((await _host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value)).Id);
         await _host.AddTaskAsync(service, 2, TaskState.Pending);
         foreach (var kind in new[] { "secrets", "configs" })

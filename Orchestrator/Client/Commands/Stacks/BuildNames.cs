@@ -26,7 +26,7 @@ internal static class BuildNames
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
-            var buildsPrivately = BuildsPrivately(caller, isGenerated: generated.Contains(ImageName.NamesOf(image)[^1]));
+            var buildsPrivately = BuildsPrivately(caller, generated.Contains(ImageName.NamesOf(image)[^1]));
             var own = PrivateImages.NameOf(caller.Namespace, image);
             var runsOwn = running.Contains(PrivateImages.RepositoryOf(own));
             // Another stack's build never stands in for an image that this one takes from a registry.

@@ -55,7 +55,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimePr
         return inUse;
     }
 
-    /// <summary>The next datagram to one of these virtual addresses or published ports follows the current rules.</summary>
+    /// <summary>The next datagram to these virtual addresses or published ports follows the current rules.</summary>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task ResetUdpAsync(
         string family, IReadOnlySet<IPAddress> destinations, IReadOnlySet<uint> ports, CancellationToken ct)
