@@ -36,6 +36,8 @@ internal sealed class Blog(Site site) : IDisposable
 
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(8);
 
+    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(3);
+
     public async Task InstallAsync(string deploy = Deploy, int host = Site.ProjectHost)
     {
         await File.WriteAllTextAsync($"{site.Lab.ProjectOf(Site.ProjectHost)}/install.php", Installer);
@@ -121,7 +123,7 @@ internal sealed class Blog(Site site) : IDisposable
         {
             UseProxy = false,
             AllowAutoRedirect = false,
-            ConnectTimeout = TimeSpan.FromSeconds(3),
+            ConnectTimeout = ConnectTimeout,
             SslOptions = { CertificateChainPolicy = trust },
             ConnectCallback = (_, ct) => ConnectAsync(host, ct),
         })

@@ -15,12 +15,7 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    // Linux shares the processors between sessions. Like each engine, each daemon needs its own to keep its heartbeats.
-    private readonly DaemonProcess[] _daemons =
-    [
-        .. Hosts.Select(host => DaemonProcess.Prepare(
-            LabCluster.SetupOf(lab, host, "docker") with { Prefix = [.. lab.RunIn(host), "setsid"] })),
-    ];
+    private readonly DaemonProcess[] _daemons = [.. Hosts.Select(host => DaemonProcess.Prepare(SetupOf(lab, host)))];
 
     public Lab Lab => lab;
 
@@ -120,6 +115,15 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
             await File.WriteAllTextAsync($"{transcript.Folder}/host{host}.log", Daemon(host).ReadLog());
             await Daemon(host).DisposeAsync();
         }
+    }
+
+    // Linux shares the processors between sessions. Like each engine, each daemon needs its own to keep its heartbeats.
+    private static DaemonSetup SetupOf(Lab lab, int host)
+    {
+        var setup = LabCluster.SetupOf(lab, host, "docker") with { Prefix = [.. lab.RunIn(host), "setsid"] };
+        return Managers.Contains(host)
+            ? setup with { MoreArguments = [.. setup.MoreArguments, "--host", "tcp://0.0.0.0:2376"] }
+            : setup;
     }
 
     private Task<ProgramResult> ExecuteAsync(string command, int host)
