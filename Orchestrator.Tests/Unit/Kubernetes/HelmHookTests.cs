@@ -105,6 +105,28 @@ public sealed class HelmHookTests
         Assert.That(ServiceOptions.TimeToLive.Of(cluster.Service("s_migrate").Spec), Is.Null);
     }
 
+    [Test]
+    public async Task After_a_rollback_no_workload_waits_for_the_failed_hook()
+    {
+        var hook = Hook("migrate", "pre-install,pre-upgrade");
+        await RunsOfAsync(hook + Web(1));
+        await RunsOfAsync(hook + Web(2), failing: "s_migrate");
+        await cluster.OkAsync("stack rollback -d s");
+        Assert.That(WaitOf("web"), Is.Null);
+        Assert.That(await RunsOfAsync(hook + Web(2)), Is.EqualTo("migrate"));
+        Assert.That(WaitOf("web"), Is.EqualTo("s_migrate:completed"));
+    }
+
+    [Test]
+    public async Task A_rollback_to_the_installation_does_not_make_the_next_deployment_an_installation()
+    {
+        var hook = Hook("seed", "post-install");
+        await RunsOfAsync(hook + Web(1));
+        await cluster.OkAsync($"{Deploy} --prune", hook + Web(2));
+        await cluster.OkAsync("stack rollback -d s");
+        Assert.That(await RunsOfAsync(hook + Web(1)), Is.Empty);
+    }
+
     [TestCase(TaskState.Running)]
     [TestCase(TaskState.Failed)]
     public void A_post_hook_waits_until_a_task_of_the_new_template_was_started(TaskState reached)

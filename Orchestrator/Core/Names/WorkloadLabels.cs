@@ -12,6 +12,9 @@ public static class WorkloadLabels
     /// <summary>The event for which a Helm hook runs, such as <c>pre-install</c>.</summary>
     public const string Hook = "com.swarmnet.manifest.hook";
 
+    /// <summary>On every service of a chart until its first upgrade: the digest of the installed files.</summary>
+    public const string Install = "com.swarmnet.manifest.install";
+
     /// <summary>The secrets of <c>imagePullSecrets</c>, separated by commas.</summary>
     public const string PullSecrets = "com.swarmnet.manifest.pull-secrets";
 }

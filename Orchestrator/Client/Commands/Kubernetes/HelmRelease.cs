@@ -16,9 +16,6 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// </summary>
 internal sealed class HelmRelease
 {
-    /// <summary>On every service until the first upgrade: the digest of the installed files.</summary>
-    private const string InstallLabel = "com.swarmnet.manifest.install";
-
     /// <summary>On the container of a hook, so that a new value runs it again.</summary>
     private const string RunLabel = "com.swarmnet.manifest.run";
 
@@ -52,7 +49,7 @@ internal sealed class HelmRelease
             return;
         _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
         _repeatsRelease = !_forcesUpgrade && own.Count > 0
-            && own.TrueForAll(service => service.Spec.Labels!.GetValueOrDefault(InstallLabel) == _digest);
+            && own.TrueForAll(service => service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
         if (_isUnfinished || _repeatsRelease)
             _action = HelmHook.Install;
         Plan = Plan with { Services = [.. Ordered()] };
@@ -104,7 +101,7 @@ internal sealed class HelmRelease
     private static ImmutableSortedDictionary<string, string> Sorted(IReadOnlyDictionary<string, string>? labels) =>
         labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
-    private bool IsUnfinishedInstallHook(ServiceDto service) => service.Spec.Labels!.ContainsKey(InstallLabel)
+    private bool IsUnfinishedInstallHook(ServiceDto service) => service.Spec.Labels!.ContainsKey(WorkloadLabels.Install)
         && service.Spec.Labels.TryGetValue(WorkloadLabels.Hook, out var phase)
         && HookOf(service.Spec.Labels)?.Events.Contains(phase) == true && OutcomeOf(service) != "complete";
 
@@ -150,7 +147,7 @@ internal sealed class HelmRelease
     private PlannedService After(PlannedService service, string[] awaited)
     {
         if (_action == HelmHook.Install)
-            service = WithLabel(service, InstallLabel, _digest);
+            service = WithLabel(service, WorkloadLabels.Install, _digest);
         var label = ServiceOptions.DependsOn.Label;
         if (service.Spec.Labels!.GetValueOrDefault(label) is { Length: > 0 } own)
             awaited = [own, .. awaited];

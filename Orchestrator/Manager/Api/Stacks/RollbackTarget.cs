@@ -37,9 +37,13 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         var present = state.ServiceNamed(spec.Name);
         var secrets = spec.Template.AllSecrets();
         spec = ServiceFiles.With(spec, one => one with { Id = File(one, secrets.Contains(one)) });
+        var labels = WithoutUnmetHooks(spec);
+        // An upgraded chart stays upgraded. Otherwise its next deployment could repeat the install hooks.
+        if (present?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
+            labels = labels.Remove(WorkloadLabels.Install);
         spec = spec with
         {
-            Labels = present is null || spec.Mode.IsJob ? WithoutUnmetHooks(spec) : spec.Labels,
+            Labels = labels,
             Template = spec.Template with
             {
                 Networks = [.. spec.Template.Networks.Select(one => one with { Network = Network(one.Network) })],
