@@ -11,7 +11,10 @@ internal sealed class UpToDate(StateSnapshot state, Service service)
 {
     private readonly Dictionary<ulong, bool> _runAlike = [];
 
-    public bool Is(ServiceTask task) => task.Revision == service.TemplateRevision || AwaitsDeletion(task)
+    public bool Is(ServiceTask task) => RunsTemplate(task) || AwaitsDeletion(task);
+
+    /// <summary>Unlike <see cref="Is"/>, false for an old pod that the strategy OnDelete keeps.</summary>
+    public bool RunsTemplate(ServiceTask task) => task.Revision == service.TemplateRevision
         || (RunsAlike(task) && (task.Status.State.IsTerminal() || (task.NodeId is { } id && state.Node(id) is { } node
             && PlacementFit.Allows(node, service.Spec))));
 

@@ -28,6 +28,7 @@ internal static class KubeListing
         {
             var upToDate = (await run.Api.ListTasksAsync([new("_up-to-date", "true"), .. Wanted], ct))
                 .Select(task => task.Id).ToHashSet(StringComparer.Ordinal);
+            upToDate.ExceptWith((await PodDeletion.PendingAsync(run, listed, ct)).Select(task => task.Id));
             rows.AddRange(listed.Select(one => WorkloadRows.Of(one, tasks[one.Service.Id], upToDate, run.Now)));
         }
         if (hasPods)

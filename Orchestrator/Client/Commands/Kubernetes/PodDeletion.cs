@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Tasks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
@@ -17,4 +18,11 @@ internal static class PodDeletion
             await run.Api.ReplaceTaskAsync(pod.Id, ct);
         return true;
     }
+
+    /// <summary>The pods that keep an old template until they are deleted. It may list other workloads' too.</summary>
+    public static async Task<IReadOnlyList<TaskDto>> PendingAsync(
+        Invocation run, IEnumerable<KubeWorkload> workloads, CancellationToken ct) =>
+        workloads.Any(one => one.Service.Spec.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
+            ? await run.Api.ListTasksAsync([new("_awaits-deletion", "true")], ct)
+            : [];
 }

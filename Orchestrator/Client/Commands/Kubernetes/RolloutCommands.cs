@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks;
@@ -84,6 +85,13 @@ internal static class RolloutCommands
         // The watcher also returns when an update pauses after its canaries.
         if (watcher.LastSeen is { UpdateState: "paused" } paused)
             throw new CliException(ExitCode.NotConverged, $"the rollout of {name} is paused: {paused.UpdateMessage}");
+        var pending = await PodDeletion.PendingAsync(run, [workload], ct);
+        var outdated = pending.Count(task => task.ServiceId == workload.Service.Id);
+        if (outdated > 0)
+            throw new CliException(
+                ExitCode.NotConverged,
+                $"{name} has the update strategy OnDelete, and {DecisionText.Count(outdated, "pod")} with an old "
+                + "template", null, $"Delete them one by one, or run: swarmnet rollout restart {workload.Name}");
         run.Out.WriteLine($"{name} successfully rolled out");
         await run.Out.FlushAsync(ct);
         return ExitCode.Ok;

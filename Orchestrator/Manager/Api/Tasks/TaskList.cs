@@ -12,17 +12,18 @@ internal static class TaskList
     public static IEnumerable<ServiceTask> Find(StateSnapshot state, HttpContext http)
     {
         var filters = ListFilters.Of(http,
-            "id", "name", "label", "service", "node", "desired-state", "_up-to-date", "runtime");
+            "id", "name", "label", "service", "node", "desired-state", "_up-to-date", "_awaits-deletion", "runtime");
         var services = filters["service"].Select(text => Service(state, text)).ToHashSet();
         var nodes = filters["node"].Select(text => Lookups.Node(state, text).Id).ToHashSet();
         var states = filters["desired-state"].Select(DesiredState).ToHashSet();
-        var current = filters["_up-to-date"] is [var text, ..] ? Flag(text) : (bool?)null;
+        var (current, kept) = (Flag(filters, "_up-to-date"), Flag(filters, "_awaits-deletion"));
         var checks = new Dictionary<ServiceId, UpToDate>();
         return Candidates(state, services, nodes).Where(task =>
             (services.Count == 0 || services.Contains(task.ServiceId))
             && (nodes.Count == 0 || (task.NodeId is { } node && nodes.Contains(node)))
             && (states.Count == 0 || states.Contains(Restarts.DesiredOf(state, task)))
             && (current is null || IsUpToDate(state, task, checks) == current)
+            && (kept is null || (IsUpToDate(state, task, checks) && !checks[task.ServiceId].RunsTemplate(task)) == kept)
             && filters.AnyPrefix("id", task.Id.Value)
             && filters.Any("runtime", runtime => runtime == "container")
             && SpecFits(state, task, filters));
@@ -70,10 +71,11 @@ internal static class TaskList
         throw ApiException.Bad($"Invalid filter 'desired-state={word}'");
     }
 
-    private static bool Flag(string text) => text switch
+    private static bool? Flag(ListFilters filters, string name) => filters[name] switch
     {
-        "1" or "true" => true,
-        "0" or "false" => false,
-        _ => throw ApiException.Bad($"Invalid filter '_up-to-date={text}'"),
+        [] => null,
+        ["1" or "true", ..] => true,
+        ["0" or "false", ..] => false,
+        [var text, ..] => throw ApiException.Bad($"Invalid filter '{name}={text}'"),
     };
 }
