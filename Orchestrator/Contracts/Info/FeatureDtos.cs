@@ -10,6 +10,9 @@ public sealed record FeaturesDto
 
     /// <summary>The newest log format that the daemon knows; 0 before format 15.</summary>
     public int Format { get; set; }
+
+    /// <summary>The log format that all managers know; 0 on a worker, and before version 0.4.</summary>
+    public int ClusterFormat { get; set; }
 }
 
 [JsonSerializable(typeof(FeaturesDto))]

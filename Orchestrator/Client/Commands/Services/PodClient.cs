@@ -24,18 +24,22 @@ internal static class PodClient
     /// <param name="format">the log format that came with the feature, from 14 on</param>
     public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
+        var features = await api.GetFeaturesAsync(ct);
+        if (Math.Max(features.Format, features.Pods ? PodsFormat : 0) < format)
+            throw new CliException(
+                ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
+    }
+
+    public static async Task<FeaturesDto> GetFeaturesAsync(this ApiClient api, CancellationToken ct)
+    {
         try
         {
-            var features = await api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct);
-            if (Math.Max(features.Format, features.Pods ? PodsFormat : 0) >= format)
-                return;
+            return await api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct);
         }
         catch (CliException e) when (e.Status is 404 or 501)
         {
-            // An older daemon has no such route.
+            return new FeaturesDto(); // an older daemon has no such route
         }
-        throw new CliException(
-            ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
     }
 
     private static string? FeatureOf(TaskSpecDto? task) => task switch

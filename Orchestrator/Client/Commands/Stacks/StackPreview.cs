@@ -11,6 +11,7 @@ internal static class StackPreview
         plan = await LegacyHostAccess.OmitAsync(run, plan, ct);
         plan = await StackPaths.KeepSourcesAsync(run, plan, ct);
         var state = await StackState.ReadAsync(run, plan, prunes, ct);
+        plan = await LegacyAliases.OmitAsync(run, plan, state, ct);
         return new(run, plan, await CheckAsync(run, plan, state, StackSteps.Between(plan, state, prunes), ct));
     }
 

@@ -23,8 +23,13 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         routes.MapGet("/swarmnet/v1/features", FeaturesAsync).Requires(Verb.Read, "api");
     }
 
-    private static Task FeaturesAsync(HttpContext http) => Respond.JsonAsync(
-        http, new FeaturesDto { Pods = true, Format = Transaction.CurrentFormat }, FeatureJson.Wire.FeaturesDto);
+    private Task FeaturesAsync(HttpContext http) => Respond.JsonAsync(
+        http,
+        new FeaturesDto
+        {
+            Pods = true, Format = Transaction.CurrentFormat, ClusterFormat = context.Manager?.Store.Current.Level ?? 0,
+        },
+        FeatureJson.Wire.FeaturesDto);
 
     private async Task PingAsync(HttpContext http)
     {

@@ -1,0 +1,50 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>
+/// Earlier versions ignored <c>container_name</c> and <c>links</c>, and their managers replace tasks for a new alias.
+/// Existing services get these aliases only after the upgrade, so that an unchanged file restarts nothing.
+/// </summary>
+internal static class LegacyAliases
+{
+    private const int LiveAliasesFormat = 17;
+
+    public static async Task<StackPlan> OmitAsync(
+        Invocation run, StackPlan plan, StackState state, CancellationToken ct)
+    {
+        var stored = state.Services.ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
+        var added = plan.Services.Select(one => Added(one, stored.GetValueOrDefault(one.Spec.Name!))).ToList();
+        if (added.TrueForAll(aliases => aliases.Length == 0)
+            || (await run.Api.GetFeaturesAsync(ct)).ClusterFormat >= LiveAliasesFormat)
+            return plan;
+        run.Error.WriteLine("Warning: these names from container_name and links are not added to DNS, because an older "
+            + $"manager would replace tasks for them: {string.Join(", ", added.SelectMany(aliases => aliases))}. "
+            + "Upgrade all managers, and deploy again.");
+        return plan with { Services = [.. plan.Services.Zip(added, Without)] };
+    }
+
+    private static string[] Added(PlannedService service, ServiceDto? before)
+    {
+        if (before is null)
+            return [];
+        // The implied aliases follow the stated ones and the service's key.
+        var implied = NetworksOf(service.Spec)
+            .SelectMany(joined => (joined.Aliases ?? []).SkipWhile(alias => alias != service.Key).Skip(1));
+        return [.. implied.Except(NetworksOf(before.Spec).SelectMany(joined => joined.Aliases ?? []))];
+    }
+
+    private static PlannedService Without(PlannedService service, string[] aliases)
+    {
+        if (aliases.Length == 0)
+            return service;
+        var networks = NetworksOf(service.Spec).Select(
+            joined => joined with { Aliases = joined.Aliases?.Where(alias => !aliases.Contains(alias)).ToList() });
+        var template = service.Spec.TaskTemplate! with { Networks = [.. networks] };
+        return service with { Spec = service.Spec with { TaskTemplate = template } };
+    }
+
+    private static IReadOnlyList<NetworkAttachmentDto> NetworksOf(ServiceSpecDto spec) =>
+        spec.TaskTemplate?.Networks ?? [];
+}
