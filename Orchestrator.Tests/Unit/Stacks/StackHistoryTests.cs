@@ -96,6 +96,18 @@ public sealed class StackHistoryTests
     }
 
     [Test]
+    public async Task A_rollback_skips_a_deployment_whose_new_service_never_started([Values] bool recovers)
+    {
+        await DeployAsync(1, 2);
+        await _cluster.Host.AddTaskAsync(_cluster.Service("shop_only2"), 1, TaskState.Failed);
+        if (recovers)
+            await _cluster.Host.AddTaskAsync(_cluster.Service("shop_only2"), 2, TaskState.Running);
+        await DeployAsync(3);
+        await _cluster.OkAsync(Rollback);
+        AssertVersion(recovers ? 2 : 1);
+    }
+
+    [Test]
     public async Task Images_and_versions_are_kept_exactly_as_long_as_a_revision_needs_them()
     {
         for (var version = 1; version <= 12; version++)

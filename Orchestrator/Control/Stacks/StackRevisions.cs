@@ -116,8 +116,21 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     }
 
     private bool HasFailedUpdate(StackRevision revision) => revision.Services.Any(recorded => WasRolledBack(recorded)
+        || IsFailedAddition(revision, recorded)
         || (state.ServiceNamed(recorded.Spec.Name) is { } service && service.Revision == recorded.Revision
             && UpdateGate.StatusOf(state, service) is { HasFailed: true }));
+
+    /// <summary>A service that the revision added to the stack has no update that could fail.</summary>
+    private bool IsFailedAddition(StackRevision revision, RecordedService recorded)
+    {
+        if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus: null, Job: null } service)
+            return false;
+        var states = state.TasksOf(service.Id).Values.Select(task => task.Status.State).ToHashSet();
+        return states.Overlaps([TaskState.Failed, TaskState.Rejected])
+            && !states.Overlaps([TaskState.Running, TaskState.Complete, TaskState.Shutdown])
+            && All.LastOrDefault(one => one.Number < revision.Number) is { } earlier
+            && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
+    }
 
     private bool WasRolledBack(RecordedService recorded) =>
         state.ServiceNamed(recorded.Spec.Name) is { PreviousRevision: null } service
