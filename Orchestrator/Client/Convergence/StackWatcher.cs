@@ -13,6 +13,9 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
 
     private IReadOnlyList<ObservedService> _last = [];
 
+    /// <summary>A failure suggests <c>stack rollback</c>, because other services may have changed too.</summary>
+    public bool IsDeployment { get; init; }
+
     /// <param name="services">names of those that are waited for</param>
     /// <param name="unchanged">those that were not updated, so that a completed rollback is an earlier one</param>
     /// <param name="timeout">null = as long as it takes</param>
@@ -73,7 +76,11 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         ];
         foreach (var other in failed[..^1])
             run.Hints.Apply(other).WriteTo(run.Error);
-        return failed[^1];
+        var last = failed[^1];
+        if (!IsDeployment || !_last.Any(one => one.Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack))
+            return last;
+        return new CliException(last.ExitCode, last.Message, last.Where,
+            $"{last.Fix}\nUndo the whole deployment: swarmnet stack rollback {stack}");
     }
 
     private CliException TimedOut(TimeSpan timeout)

@@ -96,7 +96,7 @@ internal static class StackDeploy
         var stack = run.Arguments[0];
         var exitCode = run.IsOn("--detach")
             ? ExitCode.Ok
-            : await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
+            : await new StackWatcher(run, stack, StackNames.Filter(stack)) { IsDeployment = true }.WatchAsync(
                 steps.Services.Select(step => step.Name),
                 steps.Services.Where(step => !step.IsSent).Select(step => step.Name).ToHashSet(StringComparer.Ordinal),
                 run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
