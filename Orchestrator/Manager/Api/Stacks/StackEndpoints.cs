@@ -86,7 +86,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var (manager, stack) = Target(http);
         var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
         var (kind, name) = (http.Argument("kind"), http.Argument("name"));
-        manager.Audit?.Name = $"{kind} {name} of stack {stack}";
+        manager.Audit?.Name = $"{name} ({kind} of stack {stack})";
         var writes = new RestoreWrites(manager, Find(manager.State, stack, number));
         var warnings = await writes.RestoreAsync(kind, name, http.RequestAborted);
         await Respond.JsonAsync(
@@ -115,7 +115,7 @@ internal sealed class StackEndpoints(ApiContext context)
     private (ManagerContext Manager, string Stack) Target(HttpContext http)
     {
         var (manager, stack) = (context.RequireManager(http), http.RouteText("id"));
-        manager.Audit?.Name = $"stack {stack}";
+        manager.Audit?.Name = $"{stack} (stack)";
         ClusterLevel.Require(manager, Formats.DataSafety, "stack history and rollback");
         return (manager, stack);
     }
