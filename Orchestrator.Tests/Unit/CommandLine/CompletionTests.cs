@@ -61,7 +61,7 @@ public sealed class CompletionTests
     [TestCase("hook |", "create deliveries inspect ls redeliver rm")]
     [TestCase("hook deliveries |", "alarm")]
     [TestCase("service hook |", "db web")]
-    [TestCase("stack |", "config deploy diff logs ls ps rm services")]
+    [TestCase("stack |", "config deploy diff history logs ls ps rm rollback services")]
     [TestCase("stack rm |", "shop")]
     [TestCase("stack deploy --resolve-image |", "always changed never")]
     [TestCase("swarm |", "ca init join join-token leave unlock unlock-key update")]

@@ -110,14 +110,11 @@ internal sealed record StackSteps
         ];
     }
 
-    /// <summary>
-    /// The pruned services whose data gets a new writer, as after a rename. They are removed first, so that an
-    /// interrupted deployment does not leave both running.
-    /// </summary>
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
-        var gained = Services.SelectMany(step => Written(step.Wanted).Except(Written(step.Before?.Spec))).ToHashSet();
-        return Removed.RemoveAll(service => !gained.Overlaps(Written(service.Spec)));
+        var handover = new Core.Model.WriterHandover<ServiceSpecDto>(
+            Services.Select(step => (step.Before?.Spec, step.Wanted)), Written);
+        return Removed.RemoveAll(service => !handover.Replaces(service.Spec));
 
         static IEnumerable<string> Written(ServiceSpecDto? spec) =>
             from mount in spec?.Mounts() ?? []

@@ -22,9 +22,10 @@ internal static class RollbackOrder
         var state = scratch.Manager.State;
         var plan = new RollbackPlan(state, revision).Write();
         var specs = revision.Services.ToDictionary(service => service.Spec.Name, service => service.Spec);
-        var restoredData = plan.Changes.Where(IsRestoredService)
-            .SelectMany(change => DataOf(specs[change.Name]).Except(DataOf(state.ServiceNamed(change.Name)?.Spec)))
-            .ToHashSet(StringComparer.Ordinal);
+        var handover = new WriterHandover<ServiceSpec>(
+            plan.Changes.Where(IsRestoredService)
+                .Select(change => (state.ServiceNamed(change.Name)?.Spec, specs[change.Name])),
+            DataOf);
         var changes = plan.Changes.OrderByDescending(HandsOverData).ToList();
         var indexes = changes.Index().ToLookup(one => (one.Item.Kind, one.Item.Name), one => one.Index);
         var search = new WriteOrder(scratch, [.. changes.Select(WriteOf)]);
@@ -33,17 +34,16 @@ internal static class RollbackOrder
 
         var first = search.Refusals.Values.First();
         if (first.Status == StatusCodes.Status403Forbidden)
-            manager.Audit?.Deny($"stack {revision.Stack}");
+            manager.Audit?.Deny($"{revision.Stack} (stack)");
         var reasons = search.Refusals.Select(refusal => $"\n  {changes[refusal.Key].Name}: {refusal.Value.Message}");
         throw new ApiException(
             first.Status,
             $"the rollback to revision {revision.Number} is refused, so nothing was changed:{string.Concat(reasons)}",
             first.Code);
 
-        // A renamed service must not write to its volume beside its successor.
         bool HandsOverData(StackChangeDto change) =>
             change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Remove }
-            && restoredData.Overlaps(DataOf(state.ServiceNamed(change.Name)?.Spec));
+            && handover.Replaces(state.ServiceNamed(change.Name)?.Spec);
 
         DeploymentWrite WriteOf(StackChangeDto change, int index)
         {
