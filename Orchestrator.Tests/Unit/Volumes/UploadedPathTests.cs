@@ -48,6 +48,10 @@ public sealed class UploadedPathTests
     [TestCase("./conf:/etc/app", "conf/a=1", "", "/etc/app/a=1")]
     [TestCase("./conf:/etc/app ./b:/etc/app/b", "conf/a=1 b=2", "", "/etc/app/a=1 /etc/app/b= /etc/app/b=2")]
     [TestCase("./conf:/etc/app:rw", "conf/a=1", "shop_path.conf:/etc/app", "/etc/app/a=1")]
+    [TestCase("./conf:/etc/app", "conf/a.conf.template=1", "shop_path.conf:/etc/app", "/etc/app/a.conf.template=1")]
+    [TestCase("./conf:/etc/app/templates", "conf/a.conf.template=1", "", "/etc/app/templates/a.conf.template=1")]
+    [TestCase("./conf:/etc/app", "conf/mail.tmpl=1", "", "/etc/app/mail.tmpl=1")]
+    [TestCase("./a.conf.j2:/etc/a.conf.j2", "a.conf.j2=1", "", "/etc/a.conf.j2=1")]
     [TestCase("./data:/d", "", "shop_path.data:/d", "")]
     [TestCase("./data:/d", "data/.gitkeep=", "shop_path.data:/d", "")]
     [TestCase("./data:/d", "data/a=1", "shop_path.data:/d", "/d/a=1")]
@@ -72,6 +76,11 @@ public sealed class UploadedPathTests
         await DeployAsync(volumes, "conf/a=2 x=2");
         Assert.That((App.Revision, Files), Is.EqualTo((2, "/c/a=2 /x=2")));
     }
+
+    [Test]
+    public async Task Paths_that_are_treated_alike_share_one_note() => Assert.That(
+        await DeployAsync("./a:/a ./b:/b ./c:/c ./d:/d", "a=1 c=1"),
+        Does.Contain("add :rw.\n  ./a\n  ./c\n").And.Contain("volumes:\n  ./b -> shop_path.b\n  ./d -> shop_path.d\n"));
 
     [Test]
     public async Task A_volume_that_started_empty_gets_no_files_from_another_laptop()

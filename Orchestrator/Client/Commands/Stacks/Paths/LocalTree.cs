@@ -27,6 +27,11 @@ internal sealed class LocalTree
     public bool HasOnlyText => Problem is null && _bytes > 0
         && _entries.Values.All(entry => entry.Kind != BundleKind.Link && !entry.Content.Contains((byte)0));
 
+    /// <summary>Templates of other files, such as <c>site.conf.template</c>, relative to the path.</summary>
+    public IEnumerable<string> Templates => _entries.Keys.Where(name => HasFile(name)
+        && Path.GetExtension(name) is ".template" or ".tmpl" or ".tpl" or ".j2" or ".in"
+        && Path.HasExtension(Path.GetFileNameWithoutExtension(name)));
+
     private static string TooLarge => $"it exceeds the limit of {TaskFileSpecDto.SecretBytes / 1024} KiB compressed, "
         + $"{FileBundle.MaxBytes >> 20} MiB uncompressed or {FileBundle.MaxEntries} entries";
 

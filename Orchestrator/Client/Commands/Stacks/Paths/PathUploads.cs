@@ -7,15 +7,24 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// <param name="uses">the result of <see cref="PathChoice"/></param>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
+    private const string EmptyVolumes = "These paths become volumes:";
+
+    private const string SeededVolumes = "These paths become volumes, which get the local files until a task writes "
+        + "to them. If tasks only read a path, add :ro.";
+
+    private const string ReadOnlyUploads =
+        "These paths are uploaded and mounted read-only. If tasks write to a path, add :rw.";
+
     private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
 
     private readonly List<PathRoot> _roots = [];
     private readonly List<ComposeProblem> _errors = [];
+    private readonly List<(string Heading, string Path)> _notes = [];
 
     /// <summary>People rarely add <c>ro</c> to configuration, which as a volume would tie tasks to a node.</summary>
     public static bool IsConfiguration(StackPlan plan, IEnumerable<PathUse> writers, LocalTree tree) =>
-        tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source) && (tree.IsFile
-            || ConfigurationTargets.Any(start => use.Target.StartsWith(start, StringComparison.Ordinal))));
+        tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source)
+            && (tree.IsFile || IsConfigurationFolder(use.Target, tree)));
 
     /// <exception cref="CliException">a path cannot be uploaded</exception>
     public StackPlan Apply()
@@ -34,6 +43,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             }
         if (_errors.Count > 0)
             throw ComposeFiles.Refusal(ExitCode.Usage, _errors, areManifests: false);
+        foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
+            run.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
         foreach (var use in uses)
             use.Container.Mounts = [.. use.Container.Mounts!.Where(mount => !ReferenceEquals(mount, use.Mount))];
         foreach (var mount in mounts)
@@ -46,6 +57,11 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
     }
+
+    /// <summary>An entrypoint writes its result next to a template, unless templates have their own folder.</summary>
+    private static bool IsConfigurationFolder(string target, LocalTree tree) =>
+        ConfigurationTargets.Any(start => target.StartsWith(start, StringComparison.Ordinal))
+        && tree.Templates.All(name => Path.Join(target, name).Contains("/templates/", StringComparison.Ordinal));
 
     /// <summary>Existing volumes, and a new one for each outermost path to which a task may write.</summary>
     private void FindVolumes()
@@ -146,14 +162,12 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private void Describe(PathRoot root, List<PathMount> own, bool isUploaded)
     {
         if (root.Volume is not null)
-            run.Error.WriteLine($"{root.Name} becomes the volume {root.Volume}" + (root.Tree.HasFiles
-                ? ". It gets the local files until a task writes to it. If tasks only read them, add :ro."
-                : ""));
+            _notes.Add((root.Tree.HasFiles ? SeededVolumes : EmptyVolumes, $"{root.Name} -> {root.Volume}"));
         else if (!root.Tree.HasFiles && (isUploaded || !VolumesInside(root.Name).Any()))
             run.Error.WriteLine($"Warning: {root.Name} is missing or empty here, so tasks "
                 + (isUploaded ? "keep the files that were uploaded before" : "get an empty folder"));
         else if (!isUploaded && own.Exists(mount => !mount.Use.Mount.ReadOnly))
-            run.Error.WriteLine($"{root.Name} is uploaded and mounted read-only. If tasks write to it, add :rw.");
+            _notes.Add((ReadOnlyUploads, root.Name));
     }
 
     /// <summary>The first uploader's ids are kept, so that another user's checkout replaces no task.</summary>
