@@ -20,7 +20,8 @@ internal static class StackPreview
     public static Task<StackSteps> CheckAsync(
         Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
     {
-        var conflicts = StackConflicts.Of(plan, state, steps).ToLookup(problem => problem.IsError);
+        var conflicts = StackConflicts.Of(plan, state, steps)
+            .ToLookup(problem => problem.IsError, problem => problem with { Text = run.Hints.Apply(problem.Text) });
         ComposeFiles.Tell(run, conflicts[false]);
         if (conflicts[true].Any())
             throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
