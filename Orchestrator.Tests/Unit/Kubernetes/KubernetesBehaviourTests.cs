@@ -79,6 +79,15 @@ public sealed class KubernetesBehaviourTests
             + Object("RoleBinding", "b", "roleRef: { kind: Role, name: r }\nsubjects: [{ kind: ServiceAccount, name: reader }]")).Warnings,
         Has.Exactly(count).Contains("probably calls the Kubernetes API"));
 
+    [TestCase("create", 1)]
+    [TestCase("'*'", 1)]
+    [TestCase("get", 0)]
+    public void A_workload_that_would_generate_Secrets_is_named(string verb, int count) => Assert.That(
+        Translated.Of(Deployment("web", pod: "serviceAccountName: signer")
+            + Object("Role", "r", $"rules: [{{ resources: [secrets], verbs: [{verb}] }}]")
+            + Object("RoleBinding", "b", "roleRef: { kind: Role, name: r }\nsubjects: [{ kind: ServiceAccount, name: signer }]")).Warnings,
+        Has.Exactly(count).Contains("probably creates Secrets"));
+
     [Test]
     public void An_image_with_a_variable_is_refused() =>
         Assert.That(Translated.Of(Deployment("web", "busybox:${TAG}")).Errors, Has.One.Contains("envsubst"));

@@ -116,6 +116,12 @@ public sealed class ComposeSemanticsTests
             Is.EqualTo(new[] { "services.b.gpus", "services.a.cpu_shares", "services.s0.volumes (and in 599 other places)" }));
     }
 
+    [TestCase("'/a:/a:z', '/b:/b:Z'", 1)]
+    [TestCase("'data:/a:z'", 0)]
+    public void Relabeling_gets_at_most_one_kind_of_warning(string mounts, int kinds) => Assert.That(
+        Plan($"services: {{a: {{image: x, volumes: [{mounts}]}}}}\nvolumes: {{data: {{}}}}").Warnings.DistinctBy(one => one.Text).Count(),
+        Is.EqualTo(kinds));
+
     private static string Aliases(StackPlan plan, string key) => string.Join(
         ' ', plan.Services.Single(one => one.Key == key).Spec.TaskTemplate!.Networks!.Select(one => string.Join(',', one.Aliases!)));
 

@@ -168,6 +168,6 @@ public sealed class VolumeCommandTests
     {
         var before = _cluster.State;
         var db = _cluster.Create("db", Named("data") with { Source = "" });
-        Assert.That(SpecWarnings.Of(_cluster.State.Service(db)!.Spec, before)!.Single(), Does.Contain("has no name"));
+        Assert.That(SpecWarnings.Of(_cluster.State.Service(db)!.Spec, before)!.Single(), Does.Contain("of service db has no name"));
     }
 }

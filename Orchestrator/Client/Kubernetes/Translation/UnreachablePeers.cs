@@ -30,20 +30,36 @@ internal static partial class UnreachablePeers
     {
         var byKind = manifests.Where(one => one.Kind.Contains("Role", StringComparison.Ordinal)).ToLookup(
             one => one.Kind.Replace("Cluster", "", StringComparison.Ordinal), one => Field.Of(one, new()));
-        var empty = byKind["Role"].Where(role => role["rules"].Items.Length == 0)
-            .Select(role => (role["kind"].Text, role["metadata"]["name"].Text)).ToHashSet();
-        var accounts = byKind["RoleBinding"]
-            .Where(binding => !empty.Contains((binding["roleRef"]["kind"].Text, binding["roleRef"]["name"].Text)))
-            .SelectMany(binding => binding["subjects"].Items)
-            .Where(subject => subject["kind"].Text == "ServiceAccount").Select(subject => subject["name"].Text)
-            .ToHashSet();
+        var empty = Roles(rules => rules.Items.Length == 0);
+        var creating = Roles(rules => rules.Items.Any(AllowsCreatingSecrets));
+        var rolesByAccount = (
+            from binding in byKind["RoleBinding"]
+            from subject in binding["subjects"].Items
+            where subject["kind"].Text == "ServiceAccount"
+            select (Account: subject["name"].Text, Role: binding["roleRef"]))
+            .ToLookup(grant => grant.Account, grant => (grant.Role["kind"].Text, grant.Role["name"].Text));
         foreach (var workload in workloads)
-            if (accounts.Contains(workload.Pod["serviceAccountName"].Text ?? "default")
-                && workload.Pod["automountServiceAccountToken"].Flag != false)
-                workload.Source.Root.Warn($"{workload.Source.Name} probably calls the Kubernetes API, because its "
-                    + "service account has a role. Such calls fail: turn off the features that need them, such as "
-                    + "discovery and reloading sidecars");
+        {
+            var roles = rolesByAccount[workload.Pod["serviceAccountName"].Text ?? "default"];
+            if (roles.All(empty.Contains) || workload.Pod["automountServiceAccountToken"].Flag == false)
+                continue;
+            workload.Source.Root.Warn(roles.Any(creating.Contains)
+                ? "probably creates Secrets through the Kubernetes API, as its role allows. All calls to that API "
+                    + "fail: turn off the features that need them, such as generated certificates, and create these "
+                    + "Secrets yourself"
+                : "probably calls the Kubernetes API, because its service account has a role. Such calls fail: turn "
+                    + "off the features that need them, such as discovery and reloading sidecars");
+        }
+
+        HashSet<(string? Kind, string? Name)> Roles(Func<Field, bool> hasRules) =>
+        [
+            .. byKind["Role"].Where(role => hasRules(role["rules"]))
+                .Select(role => (role["kind"].Text, role["metadata"]["name"].Text)),
+        ];
     }
+
+    private static bool AllowsCreatingSecrets(Field rule) =>
+        rule["resources"].Texts.Contains("secrets") && rule["verbs"].Texts.Any(verb => verb is "create" or "*");
 
     private static void Scan(Field field, string space, bool isEncoded)
     {

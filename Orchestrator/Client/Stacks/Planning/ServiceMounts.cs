@@ -59,8 +59,10 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             case "nocopy" when mount.Type == "volume":
                 mount.VolumeOptions = (mount.VolumeOptions ?? new VolumeOptionsDto()) with { NoCopy = true };
                 return;
+            case "z" when mount.Type == "volume": // the engine's default for volumes
+                return;
             case "z" or "Z":
-                service.Warning(Volumes, $"{option} has no effect: {OnNodes}", place);
+                service.Warning(Volumes, $"z or Z has no effect: {OnNodes}", place);
                 return;
             case var _ when mount.Type == "bind" && Propagations.Contains(option):
                 mount.BindOptions = new BindOptionsDto { Propagation = option };

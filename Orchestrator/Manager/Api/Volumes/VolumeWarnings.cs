@@ -26,7 +26,8 @@ internal static class VolumeWarnings
         }
         foreach (var anonymous in spec.Template.AllMounts().Where(mount => old is null
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
-            yield return $"the volume at {anonymous.Target} has no name, so each task starts with an empty one";
+            yield return $"the volume at {anonymous.Target} of service {spec.Name} has no name, so each task starts "
+                + "with an empty one: name the volume to keep its data across restarts and updates";
         foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(one => one.Name))
         {
             var previous = old?.Spec.Template.AllMounts().FirstOrDefault(
