@@ -19,6 +19,7 @@ public sealed class GatewayRoutesTests
     private RouteTable _table = null!;
     private SessionNetworks _session = null!;
     private ServiceId _web;
+    private DateTimeOffset _now = DateTimeOffset.UnixEpoch;
 
     [SetUp]
     public void SetUp()
@@ -54,6 +55,27 @@ public sealed class GatewayRoutesTests
 
         _plane.UpdateService(_web, spec => spec with { Labels = spec.Labels.Add("team", "web") });
         Assert.That(Next()!.GoneTasks, Has.Length.EqualTo(1));
+    }
+
+    [TestCase("handover")]
+    [TestCase("timeout")]
+    [TestCase("task")]
+    public void A_domain_that_a_stack_releases_is_served_until_the_next_event(string next)
+    {
+        var stack = StringMap.Empty.Add("com.docker.stack.namespace", "s");
+        Next();
+        _plane.UpdateService(_web, spec => spec with { Labels = stack });
+        Assert.That(Next(), Is.Null);
+
+        if (next == "handover")
+            AddService("green", (GatewayOptions.Domains, "web.test"));
+        else if (next == "task")
+            _plane.ChangeTask("t1", task => task with { Desired = TaskState.Shutdown });
+        else
+            _now += TimeSpan.FromSeconds(5);
+        var changed = Next()!.Services;
+        Assert.That(changed.Single(service => service.Id == _web).Http, Is.Null);
+        Assert.That(changed, Has.Length.EqualTo(next == "handover" ? 2 : 1));
     }
 
     [Test]
@@ -140,7 +162,7 @@ public sealed class GatewayRoutesTests
     private NetworkSet? Next(bool hasGateway = true)
     {
         var (before, node) = (_table, _plane.State.Node(new("idle"))!);
-        _table = _table.After(_plane.State);
+        _table = _table.After(_plane.State, _now);
         var set = _session.Next(_table, node, hasGateway);
         Assert.That(set is null or { Complete: true } || new RouteNews(before, _table).Concerns(node.Id), "the session is woken");
         return set;

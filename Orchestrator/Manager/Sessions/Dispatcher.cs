@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Manager.Sessions.Logs;
 using Orchestrator.Manager.Sessions.Networks;
@@ -19,6 +20,8 @@ public sealed class Dispatcher
     private readonly LivenessLoop _liveness;
     private readonly ILogger _logger;
     private readonly Signal _spread;
+    private readonly Signal _handover;
+    private readonly Lock _publishing = new();
     private CancellationToken _life = new(canceled: true);
 
     public Dispatcher(DispatchingContext context, ILogger logger)
@@ -26,6 +29,7 @@ public sealed class Dispatcher
         _context = context;
         _logger = logger;
         _spread = new Signal(context.Time);
+        _handover = new Signal(context.Time);
         var sessions = new SessionTable(context.Time);
         _shared = new SessionsContext(
             context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
@@ -60,7 +64,7 @@ public sealed class Dispatcher
         Task[] loops =
         [
             WatchAsync(first, life.Token), SpreadAsync(first, life.Token), _shared.Held.RunAsync(life.Token),
-            _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token),
+            _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token), ExpireHandoversAsync(life.Token),
             new DataPathMonitor(_context, _shared.Nodes).RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
         ];
         try
@@ -119,14 +123,37 @@ public sealed class Dispatcher
     {
         await foreach (var change in _context.Store.WatchAsync(before.State.Index, ct))
         {
-            var next = before.After(change.Snapshot);
+            var next = Publish(change.Snapshot);
+            await _shared.Sessions.NudgeInBatchesAsync(
+                AffectedNodes.Of(before.State, change) ?? _shared.Sessions.Nodes);
+            before = next;
+        }
+    }
+
+    /// <param name="state">null if only time has passed</param>
+    private RouteTable Publish(StateSnapshot? state)
+    {
+        lock (_publishing)
+        {
+            var before = _shared.Table;
+            var next = before.After(state ?? before.State, _context.Now);
             _shared.Held.Begin(before, next);
             _shared.Table = next;
             if (next.Version != before.Version)
                 _spread.Set();
-            await _shared.Sessions.NudgeInBatchesAsync(
-                AffectedNodes.Of(before.State, change) ?? _shared.Sessions.Nodes);
-            before = next;
+            if (!next.Handovers.IsEmpty)
+                _handover.Set();
+            return next;
+        }
+    }
+
+    private async Task ExpireHandoversAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await _handover.WaitAsync(ct);
+            await Task.Delay(Gathering, _context.Time, ct);
+            Publish(state: null);
         }
     }
 

@@ -20,6 +20,9 @@ internal sealed record RouteTable
     /// <summary>Another number for each change of <see cref="Routes"/>.</summary>
     public ulong Version { get; private init; }
 
+    /// <summary>By service id: the time until which its row is kept for a <see cref="DomainHandover"/>.</summary>
+    public SortedMap<DateTimeOffset> Handovers { get; private init; } = SortedMap<DateTimeOffset>.Empty;
+
     /// <summary>By the node: the networks of the tasks that it has.</summary>
     private SortedMap<ImmutableArray<NetworkId>> Joined { get; init; } = SortedMap<ImmutableArray<NetworkId>>.Empty;
 
@@ -36,13 +39,17 @@ internal sealed record RouteTable
     }
 
     /// <summary>The table of a later state; it costs what has changed.</summary>
-    public RouteTable After(StateSnapshot state)
+    /// <param name="now">null keeps no row for a handover</param>
+    public RouteTable After(StateSnapshot state, DateTimeOffset? now = null)
     {
         var changes = new RouteChanges(State, state);
         var networks = Put(Routes.Networks, changes.Networks, id => RowOf(state.Network(new(id))));
         changes.AddServices(Routes.Gateway.AffectedBy(State, state));
-        var services = Put(Routes.Services, changes.Services, id => ServiceRoutes.Of(
-            state, new(id), Routes.Services.GetValueOrDefault(id)));
+        changes.AddServices(Handovers.Keys);
+        var handovers = now is null ? Empty.Handovers : HandoversOf(changes.Services, state, now.Value);
+        var services = Put(Routes.Services, changes.Services, id => handovers.ContainsKey(id)
+            ? Routes.Services[id]
+            : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id)));
         var routes = new Routes
         {
             DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
@@ -62,6 +69,7 @@ internal sealed record RouteTable
             State = state,
             Routes = isSame ? Routes : routes,
             Version = isSame ? Version : Version + 1,
+            Handovers = handovers,
             Joined = Join(state, changes.Hosts),
             Attachable = ReferenceEquals(networks, Routes.Networks)
                 ? Attachable
@@ -87,6 +95,19 @@ internal sealed record RouteTable
                 next[key] = after;
         }
         return isSame ? rows : next.ToImmutable();
+    }
+
+    private SortedMap<DateTimeOffset> HandoversOf(IEnumerable<string> changed, StateSnapshot state, DateTimeOffset now)
+    {
+        var handovers = Empty.Handovers.ToBuilder();
+        foreach (var id in changed)
+        {
+            var end = Handovers.GetValueOrDefault(id, now + DomainHandover.Limit);
+            var isOpen = now < end && end - now <= DomainHandover.Limit; // the clock may have been set back
+            if (isOpen && DomainHandover.IsPending(Routes.Services.GetValueOrDefault(id), State, state))
+                handovers[id] = end;
+        }
+        return handovers.ToImmutable();
     }
 
     private SortedMap<string> Index(SortedMap<ServiceRoutes> services)
