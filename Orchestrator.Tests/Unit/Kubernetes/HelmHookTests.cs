@@ -127,6 +127,16 @@ public sealed class HelmHookTests
         Assert.That(await RunsOfAsync(hook + Web(1)), Is.Empty);
     }
 
+    [Test]
+    public async Task A_rollback_repeats_no_hook_that_an_earlier_version_stored_as_a_plain_job()
+    {
+        await RunsOfAsync(Hooks.Replace("helm.sh/", "ignored/", StringComparison.Ordinal) + Web(1));
+        await cluster.OkAsync($"{Deploy} --prune", Hooks + Web(2));
+        var outcome = await cluster.RunAsync("stack rollback -d s");
+        Assert.That(outcome.Out, Does.Contain("s_web").And.Not.Match("s_(init|seed|migrate|notify)"));
+        Assert.That(outcome.Error, Does.Contain("s_seed is not created again"));
+    }
+
     [TestCase(TaskState.Running)]
     [TestCase(TaskState.Failed)]
     public void A_post_hook_waits_until_a_task_of_the_new_template_was_started(TaskState reached)

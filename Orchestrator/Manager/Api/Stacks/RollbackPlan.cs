@@ -21,7 +21,11 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     /// <exception cref="ApiException">the revision needs data that a user has removed</exception>
     public StackRollbackDto Write()
     {
-        var services = InStartOrder(revision.Services.Where(service => !RollbackTarget.IsHook(service.Spec)));
+        var services = InStartOrder(revision.Services.Where(service => !_target.MayBeHook(service.Spec)));
+        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.MayBeHook))
+            if (!RollbackTarget.IsHook(job) && state.ServiceNamed(job.Name) is null)
+                _warnings.Add($"job {job.Name} is not created again, because it may be an install hook: deploy its "
+                    + "manifest to run it");
         foreach (var network in revision.Networks.Select(network => network.Spec))
             if (network.Labels.GetValueOrDefault(StackLabels.Namespace) == revision.Stack
                 && state.NetworkNamed(network.Name) is null)

@@ -17,6 +17,17 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Like Helm, a rollback does not repeat the migrations of an earlier release.</summary>
     public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
+    /// <summary>Earlier versions stored a hook as a plain Job, so any Job that was pruned may be one.</summary>
+    public bool MayBeHook(ServiceSpec recorded)
+    {
+        if (IsHook(recorded))
+            return true;
+        if (state.ServiceNamed(recorded.Name) is { } present)
+            return IsHook(present.Spec);
+        return recorded.Mode.IsJob && recorded.Labels.ContainsKey(WorkloadLabels.Origin)
+            && !ServiceOptions.Schedule.IsSet(recorded);
+    }
+
     /// <summary>The version that has the file's name now.</summary>
     public TaskFile? Present(RecordedFile file) => Named(file.Name, file.IsSecret);
 
@@ -59,7 +70,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         var awaited = ServiceOptions.DependsOn.Of(spec);
         var kept = awaited.RemoveAll(after => after.Condition == StartCondition.Completed
             && state.ServiceNamed(after.Service)?.Job?.Newest?.Outcome != JobOutcome.Complete
-            && revision.Services.Any(service => service.Spec.Name == after.Service && IsHook(service.Spec)));
+            && revision.Services.Any(service => service.Spec.Name == after.Service && MayBeHook(service.Spec)));
         if (kept.Length == awaited.Length)
             return spec.Labels;
         var label = ServiceOptions.DependsOn.Label;
