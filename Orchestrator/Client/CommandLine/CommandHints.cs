@@ -24,7 +24,8 @@ internal readonly partial record struct CommandHints(string Flags, bool IsAboutH
 
     /// <summary>The message of a usage error quotes the command that was typed.</summary>
     public CliException Apply(CliException error) => IsEmpty ? error : new(
-        error.ExitCode, error.ExitCode == ExitCode.Usage ? error.Message : Apply(error.Message), error.Where,
+        error.ExitCode, error.ExitCode == ExitCode.Usage ? error.Message : Apply(error.Message),
+        error.ExitCode == ExitCode.Usage || error.Where is null ? error.Where : Apply(error.Where),
         error.Fix is null ? null : Apply(error.Fix));
 
     private string AddFlags(Match match)

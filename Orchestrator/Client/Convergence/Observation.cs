@@ -48,6 +48,10 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
     /// <summary>The managers hold the update back; <see cref="UpdateMessage"/> names the job.</summary>
     public bool IsHeld => UpdateMessage.StartsWith("update waits for ", StringComparison.Ordinal);
 
+    /// <summary>No task has run the new version; <see cref="UpdateMessage"/> says why.</summary>
+    public bool IsUnverified =>
+        UpdateMessage.StartsWith("update completed, but was not verified", StringComparison.Ordinal);
+
     /// <summary><see cref="UpdateMessage"/> has the progress or the result of the canary analysis.</summary>
     public bool IsAnalyzed =>
         (UpdateState == "updating" && UpdateMessage.StartsWith("canary ", StringComparison.Ordinal))

@@ -28,7 +28,7 @@ internal static class ProgressLines
         List<string> lines = [$"overall progress: {progress.Done} out of {progress.Total} {noun}"];
         if (service.UpdateState is "rollback_started")
             lines.Add($"rollback: {service.UpdateMessage}");
-        if (service.IsHeld || service.IsAnalyzed)
+        if (service.IsHeld || service.IsAnalyzed || service.IsUnverified)
             lines.Add(service.UpdateMessage);
         var width = progress.Slots.Count == 0 ? 0 : progress.Slots.Max(slot => slot.Label.Length);
         lines.AddRange(slots.Select(slot => Line(slot, width, style)));

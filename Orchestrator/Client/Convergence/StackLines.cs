@@ -35,6 +35,7 @@ internal static class StackLines
             : $"{seen.Name}: {progress.Done} out of {progress.Total} tasks" + (verdict.Kind switch
             {
                 VerdictKind.Verifying => ", waiting to confirm that tasks are stable",
+                VerdictKind.Converged when seen.IsUnverified => $", {seen.UpdateMessage}",
                 VerdictKind.Converged => seen.IsJob ? " completed" : ", converged",
                 _ when seen.UpdateState == "rollback_started" => $", rolling back: {seen.UpdateMessage}",
                 _ when seen.IsHeld || seen.IsAnalyzed => $", {seen.UpdateMessage}",
