@@ -283,8 +283,10 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
 
         async Task ServeAsync()
         {
+            // An older agent does not read this field, so the manager must enforce it.
+            var received = (ResticStreamRequest)request with { MinDumpBytes = 0 };
             using (accepted)
-                await _agent.ServeAsync((ResticStreamRequest)request, new NodeStream(accepted.GetStream()), CancellationToken.None);
+                await _agent.ServeAsync(received, new NodeStream(accepted.GetStream()), CancellationToken.None);
         }
 
         async Task CloseAsync()

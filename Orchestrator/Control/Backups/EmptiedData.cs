@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// A database that was deleted and initialized again keeps its volume, and has files. The node recognizes it by
+/// A database that was deleted and initialized again keeps its volume, and has files. It is recognized by
 /// comparison with the last backup or restore, and the copy then starts a new lineage. Pure.
 /// </summary>
 internal static class EmptiedData

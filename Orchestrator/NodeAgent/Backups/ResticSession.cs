@@ -108,14 +108,8 @@ internal sealed class ResticSession(
 
     private async Task WriteInputAsync(Stream target, CancellationToken ct)
     {
-        var bytes = 0L;
         while (await _input.Reader.ReadAsync(ct) is { IsEnd: false } frame)
-        {
             await target.WriteAsync(frame.Data, ct);
-            bytes += frame.Data.Length;
-        }
-        if (bytes < request.MinDumpBytes)
-            throw new ResticException("the dump is less than half as large as the last one") { IsEmptied = true };
         await RequireOldFilesAsync(ct);
     }
 

@@ -54,7 +54,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The volume was emptied if all its files were created after this time. Null for no check.</summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
-    /// <summary>The database was emptied if its dump is smaller.</summary>
+    /// <summary>The database was emptied if its dump is smaller. The leader checks it, also for older agents.</summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 }
 

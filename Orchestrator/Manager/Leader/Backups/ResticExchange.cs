@@ -29,8 +29,9 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         try
         {
             // A failure of the connection is left to the receiver, which may still get restic's own error.
-            if (await Task.WhenAny(result, input) == input && input.Exception?.InnerException is not IOException)
-                await input;
+            if (await Task.WhenAny(result, input) == input && input.Exception?.InnerException is not IOException
+                && !await input)
+                return new() { Error = "the dump is less than half as large as the last one", IsEmptied = true };
             return await result;
         }
         finally
@@ -61,12 +62,21 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
             }
         }
 
-        async Task SendInputAsync()
+        // False if the input is too small. It then gets no end, so the node saves no snapshot.
+        async Task<bool> SendInputAsync()
         {
             if (Input is null)
-                return;
-            await Input((data, _) => SendAsync(new ResticInput { Data = data }), life.Token);
+                return true;
+            var bytes = 0L;
+            await Input((data, _) =>
+            {
+                bytes += data.Length;
+                return SendAsync(new ResticInput { Data = data });
+            }, life.Token);
+            if (bytes < request.MinDumpBytes)
+                return false;
             await SendAsync(new ResticInput { IsEnd = true });
+            return true;
         }
     }
 
