@@ -102,7 +102,9 @@ public sealed class SpecRoundTripTests
         return spec with
         {
             Mode = new ServiceMode { Replicas = (ulong)seed },
-            MatchesEitherDay = false, // set by the managers, not by clients
+            // Set by the managers, not by clients.
+            MatchesEitherDay = false,
+            HasAutomaticOrder = false,
             Namespace = "",
             Restrictions = default,
             Template = spec.Template with
