@@ -109,7 +109,8 @@ printf '%s\n' zend_extension=opcache extension={mysqlnd,mysqli,ctype} display_er
 # No test uses a browser, whose files are most of the package.
 tar -C "$root/usr/share/wordpress" -c --exclude={'*.js','*.css',images} . | tar -C "$files/var/www/html" -x
 cp "$here/wp-config.php" "$files/var/www/html"
-end_image lab/wordpress:6 '{"Cmd":["php8.4","-q","-S","0.0.0.0:80"],"WorkingDir":"/var/www/html","StopSignal":"SIGINT"}'
+end_image lab/wordpress:6 '{"Cmd":["php8.4","-q","-S","0.0.0.0:80"],"WorkingDir":"/var/www/html","StopSignal":"SIGINT",
+  "ExposedPorts":{"80/tcp":{}}}'
 
 write_archive images.tar postgres:17 quay.io/coreos/etcd:v3.5.16 nginx:1.26
 write_archive blog.tar lab/wordpress:6 lab/mariadb:11 quay.io/coreos/etcd:v3.5.16 nginx:1.26

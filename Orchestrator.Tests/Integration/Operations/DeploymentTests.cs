@@ -59,7 +59,9 @@ internal sealed class DeploymentTests
         await site.EnsureAsync($"swarmnet user create dev --role deployer:{Site.Namespace}");
         File.Copy(
             $"{site.Lab.ProjectOf(Site.ProjectHost)}/dev.context", $"{site.Lab.ProjectOf(ClientHost)}/dev.context");
+        // The operations test shortens nginx's default timeout because of its faults.
         await site.EnsureAsync($"cp '{root}'/Orchestrator.Tests/Testdata/operations/* . "
+            + "&& sed -i /proxy_connect_timeout/d proxy.conf "
             + "&& date +%N >password && date +%N >salt && swarmnet context import prod dev.context", ClientHost);
     }
 

@@ -13,10 +13,6 @@ services:
       - sh
       - -c
       - if [ ${CRASH} = wordpress ]; then echo "release $$RELEASE is broken"; exit 1; fi; exec php8.4 -q -S 0.0.0.0:80
-    # Its uploads allow only one task, and requests from nginx can be held only on an HTTP port.
-    deploy:
-      labels:
-        swarmnet.http.port: "80"
 
   db:
     environment:

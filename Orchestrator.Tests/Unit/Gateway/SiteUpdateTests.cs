@@ -23,6 +23,8 @@ public sealed class SiteUpdateTests
 
     private bool IsHolding => Routes().Service!.Http!.Hold is { IsInterrupted: true };
 
+    private bool HoldsConnections => Routes().Service!.HoldsConnections;
+
     [SetUp]
     public void CreateCluster()
     {
@@ -113,7 +115,7 @@ public sealed class SiteUpdateTests
         _plane.RunAgents();
         _plane.Settle();
         _plane.Report(Newest, TaskState.Failed, "exit 1");
-        Assert.That((Serving().Length, IsHolding), Is.EqualTo((0, true)));
+        Assert.That((Serving().Length, IsHolding, HoldsConnections), Is.EqualTo((0, true, true)));
         Finish();
         Assert.That(_plane.Running(_id).Single().Revision, Is.EqualTo(1));
     }
@@ -153,7 +155,21 @@ public sealed class SiteUpdateTests
         else
             _plane.Scale(_id, 0);
         _plane.Settle();
-        Assert.That((Serving().Length, IsHolding), Is.EqualTo((0, false)));
+        Assert.That((Serving().Length, IsHolding, HoldsConnections), Is.EqualTo((0, false, false)));
+    }
+
+    [Test]
+    public void Connections_do_not_wait_for_a_successor_that_no_node_can_run()
+    {
+        Start(1);
+        _plane.ChangeNode("one", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        for (var step = 0; step < 5; step++)
+        {
+            _plane.Settle();
+            _plane.RunAgents();
+            _plane.Advance(TimeSpan.FromHours(1));
+        }
+        Assert.That((Serving().Length, HoldsConnections), Is.EqualTo((0, false)));
     }
 
     private static ServiceSpec WithLabel(ServiceSpec spec, string label, string value) =>
@@ -190,7 +206,7 @@ public sealed class SiteUpdateTests
         for (var step = 0; step < 30; step++)
         {
             _plane.Settle();
-            Assert.That(Serving().Length > 0 || IsHolding, $"requests fail at step {step}");
+            Assert.That(Serving().Length > 0 || (IsHolding && HoldsConnections), $"requests fail at step {step}");
             _plane.RunAgents();
             foreach (var running in _plane.Running(_id))
                 _plane.ChangeTask(running.Key, task =>

@@ -50,6 +50,23 @@ public sealed class RouterStateTests
         }
     }
 
+    [TestCase(false, "")]
+    [TestCase(true, "ip saddr 10.0.2.5 accept\nmeta l4proto tcp drop")]
+    public void Only_other_services_wait_for_a_planned_successor(bool holds, string rules)
+    {
+        var network = new RoutedNetwork { Id = new("after"), Number = 1, Subnet = "10.0.2.0/24" };
+        var service = ServiceOf("web", Web) with
+        {
+            HoldsConnections = holds, Endpoints = [new() { Network = network.Id, Address = "10.0.2.2" }],
+        };
+        var view = NetworkView.Empty.With(new NetworkSet
+        {
+            Complete = true, Self = 2, ResultsIn = 1, Services = [service],
+            Tasks = [TaskOf("next", "after", "10.0.2.5") with { Serves = false }],
+        })!;
+        Assert.That(RouterState.Of(view, [network], [], hasIpv6: true).Chains["vip_10.0.2.2"], Is.EqualTo(rules));
+    }
+
     private static string RulesOf(params RoutedTask[] tasks) =>
         RouterState.Of(Told(NetworkView.Empty, tasks), [], [], hasIpv6: true).Chains["pub_tcp_80"];
 

@@ -14,10 +14,23 @@ internal static class PlannedOutages
     public static bool Interrupts(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
         task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && IsExpected(state, service, task)));
 
-    /// <summary>Whether a change of a task can change the result of <see cref="Interrupts"/>.</summary>
+    /// <summary>
+    /// Nothing but the client's timeout ends the wait of a connection, so a successor that fits on no node counts only
+    /// in an update, where it may need its predecessor's resources and has a deadline.
+    /// Clients of a service from before version 0.4 may rely on a refusal.
+    /// </summary>
+    public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
+        && state.TasksOf(service.Id).Values.Any(task => IsStartingSuccessor(task)
+            && task.Status.State != TaskState.Running && IsExpected(state, service, task)
+            && (!IsUnplaceable(task) || service.UpdateStatus is { IsUnderWay: true }));
+
+    /// <summary>Whether a change of a task can change the results above.</summary>
     public static bool Differ(ServiceTask before, ServiceTask after) =>
         IsSuspendedOrResumed(before) != IsSuspendedOrResumed(after)
-        || IsStartingSuccessor(before) != IsStartingSuccessor(after);
+        || IsStartingSuccessor(before) != IsStartingSuccessor(after)
+        || (IsStartingSuccessor(after) && IsUnplaceable(before) != IsUnplaceable(after));
+
+    private static bool IsUnplaceable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
 
     /// <summary>A resumed task can count as ready before it listens again, and no status reports that moment.</summary>
     private static bool IsSuspendedOrResumed(ServiceTask task) =>

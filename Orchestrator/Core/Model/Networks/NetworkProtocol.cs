@@ -161,6 +161,9 @@ public sealed record RoutedService
     [Key(8)] public HttpService? Http { get; init; }
 
     [Key(9)] public NetworkPolicy? Policy { get; init; }
+
+    /// <summary>No task serves, but a planned successor is starting: new TCP connections wait for it.</summary>
+    [Key(10)] public bool HoldsConnections { get; init; }
 }
 
 /// <summary>A <see cref="ServiceNameRecord"/> as nodes resolve and balance it.</summary>

@@ -44,6 +44,8 @@ internal sealed record ServiceRoutes
             || WorkloadPorts.MayHaveClients(state, service);
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
+        if (told is not null && isLastResort && PlannedOutages.HoldsConnections(state, service!))
+            told = told with { HoldsConnections = true };
         foreach (var task in state.TasksOf(id).Values)
         {
             if (RowOf(state, task, service, isLastResort) is not { } row)

@@ -47,6 +47,7 @@ internal sealed record RouterState(
             foreach (var port in service.Ports.Where(port => port.Published > 0))
                 state.AddPublished(service, port, serving[service.Id], view.Self);
         }
+        state.AddHolds(view);
         if (!view.Names.IsEmpty)
             state.AddNames(view, carried, mesh ?? MeshDiversion.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
@@ -140,7 +141,7 @@ internal sealed record RouterState(
             if (Ip(text) is { } address)
             {
                 var family = Family(address);
-                var chain = $"vip_{address}".Replace(':', '-');
+                var chain = VirtualChain(address);
                 var own = targets.Where(target => Family(target) == family).Select(target => $"{target}").ToArray();
                 var diverted = string.Concat((service.Http?.MeshPorts ?? [])
                     .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
@@ -152,6 +153,26 @@ internal sealed record RouterState(
             }
     }
 
+    /// <summary>
+    /// A client retransmits a dropped SYN, and so reaches the successor. The service's own tasks are still refused:
+    /// one that looks for peers while it starts would wait for itself.
+    /// </summary>
+    private void AddHolds(NetworkView view)
+    {
+        ILookup<ServiceId, RoutedTask>? tasks = null;
+        foreach (var service in view.Services.Values.Where(service => service.HoldsConnections))
+        {
+            tasks ??= view.Tasks.Values.Where(task => task.Node == view.Self).ToLookup(task => task.Service);
+            var own = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(Both)
+                .Select(address => $"{Protocol(address)} saddr {address} accept\n"));
+            var addresses = service.Endpoints.SelectMany(one => new[] { Ip(one.Address), Ip(one.Address6) });
+            foreach (var chain in addresses.OfType<IPAddress>().Select(VirtualChain).Where(Chains.ContainsKey))
+                Chains[chain] = $"{Chains[chain].TrimEnd()}\n{own}meta l4proto tcp drop".TrimStart();
+        }
+    }
+
+    private static string VirtualChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
+
     private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> carried, MeshDiversion mesh)
     {
         var backends = new NameBackends(view);
@@ -159,7 +180,7 @@ internal sealed record RouterState(
             if (name.Address is { } both && carried.TryGetValue(both.Network, out var network))
                 foreach (var address in Both(both).Where(address => Family(address) == 4 || !network.HidesIpv6))
                 {
-                    var chain = $"vip_{address}".Replace(':', '-');
+                    var chain = VirtualChain(address);
                     Chains[chain] = NameChain.Of(name, address, backends, mesh, $"{view.Self} {chain}");
                     Elements.Add(new RuleElement($"inet sn vip{Family(address)}", $"{address}", $"goto {chain}"));
                 }
