@@ -34,7 +34,14 @@ internal static class StartGate
     /// <summary>Of tasks that earlier versions have started nobody knows since when they run.</summary>
     private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
-            task => task.RunningSince is not null || task.Status.State == TaskState.Running);
+            task => task.RunningSince is not null || task.Status.State == TaskState.Running)
+        && !IsOneShot(state, service);
+
+    /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
+    private static bool IsOneShot(StateSnapshot state, Service service) =>
+        service.Spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure
+        && service.UpdateStatus is { IsUnderWay: true }
+        && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);
 
     /// <summary>A pod may crash, or wait in an init container, until the hook has run. So both count.</summary>
     private static bool HasRolloutBegun(StateSnapshot state, Service service)
@@ -59,6 +66,10 @@ internal static class StartGate
         var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
             && (condition == StartCondition.Completed || task.Status.State.IsTerminal()
                 || !NodeFitness.IsLost(state, task)));
+        // A migration must not start against a database that is about to stop.
+        if (condition != StartCondition.Completed && service.UpdateStatus is { IsUnderWay: true }
+            && !UpdateGate.Holds(state, service))
+            wanted = wanted.Where(new UpToDate(state, service).Is);
         return condition switch
         {
             StartCondition.Started => wanted.Any(task =>
