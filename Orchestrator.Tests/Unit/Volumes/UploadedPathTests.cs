@@ -124,10 +124,10 @@ public sealed class UploadedPathTests
     }
 
     [Test]
-    public async Task An_older_client_cannot_hide_the_volume_with_a_bind_mount()
+    public async Task An_older_client_cannot_hide_the_volume_with_a_bind_mount([Values("-d", "--dry-run")] string flag)
     {
         await DeployAsync("./data:/d", "");
-        var outcome = await _host.RunLineAsync("service update -d --mount-add type=bind,src=/srv/shop/data,dst=/d shop_app");
+        var outcome = await _host.RunLineAsync($"service update {flag} --mount-add type=bind,src=/srv/shop/data,dst=/d shop_app");
         Assert.That(outcome.Error, Does.Contain("./data is in volume shop_path.data"));
         Assert.That(App.Revision, Is.EqualTo(1));
     }

@@ -174,6 +174,7 @@ internal static class ServiceWrites
         var changes = Following(
             state, old, Changed(state, old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
         ServicePrivileges.Preview(manager, state, changes);
+        PathVolumeAdmission.Admit(state, [.. changes]);
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
             ?? throw ApiException.Unavailable($"{refusal?.Subject} was modified concurrently: try again");
         return (next, next.Service(old.Id)!);
