@@ -16,6 +16,9 @@ public sealed record ComposeInput
     /// <summary>The images of services with a <c>build</c> section will be built.</summary>
     public bool Builds { get; init; }
 
+    /// <summary>Whether the stack runs an earlier build with this generated <c>name:tag</c>.</summary>
+    public Func<string, bool> IsBuildDeployed { get; init; } = _ => false;
+
     /// <summary>The present folder.</summary>
     public required string Folder { get; init; }
 

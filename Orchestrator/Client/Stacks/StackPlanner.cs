@@ -40,7 +40,10 @@ public static class StackPlanner
         root.Ignore("models", "run the model as a service instead");
         var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
         var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
-        var stack = new Stack(root, input.Name, reading, services) { Builds = input.Builds };
+        var stack = new Stack(root, input.Name, reading, services)
+        {
+            Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed,
+        };
         root.Close();
         ImmutableArray<PlannedService> planned =
             [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];

@@ -13,6 +13,8 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
 {
     private const int Kept = 10;
 
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
+
     /// <summary>Oldest first.</summary>
     public IReadOnlyList<StackRevision> All => field ??=
     [
@@ -43,7 +45,7 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     {
         if (Open is not null && Open.RollbackTo == request.RollbackTo)
             return [];
-        var next = All.Where(one => !one.IsOpen).Select(one => HasFailed(one) ? AsFailed(one) : one).ToList();
+        var next = All.Where(one => !one.IsOpen).Select(one => IsBroken(one) ? AsFailed(one) : one).ToList();
         var present = Objects.RecordIn(Open ?? request with
         {
             Number = NumberAfter(next), IsExternal = true, MadeBy = "", RollbackTo = null, OtherNamespaces = [],
@@ -52,6 +54,9 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
             next.Add(Open is { RollbackTo: null } || HasFailedUpdate(present) ? AsFailed(present) : present);
         next.Add(request with { Number = NumberAfter(next), IsOpen = true });
         return Store(next);
+
+        bool IsBroken(StackRevision one) =>
+            HasFailed(one) || (one.Number == Newest!.Number && HasStuckUpdate(one, request.Meta.CreatedAt));
 
         static StackRevision AsFailed(StackRevision one) => one.HasFailed ? one : one with { HasFailed = true };
     }
@@ -119,6 +124,17 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         || IsFailedAddition(revision, recorded)
         || (state.ServiceNamed(recorded.Spec.Name) is { } service && service.Revision == recorded.Revision
             && UpdateGate.StatusOf(state, service) is { HasFailed: true }));
+
+    /// <summary>Users give up on a version that never becomes ready long before its deadline fails it.</summary>
+    private bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
+    {
+        if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus.State: UpdateState.Updating } service
+            || service.Revision != recorded.Revision)
+            return false;
+        var tasks = state.TasksOf(service.Id).Values.Where(new UpToDate(state, service).Is).ToList();
+        return !tasks.Exists(task => task.Status.Serves || task.Status.State == TaskState.Complete)
+            && tasks.Exists(task => task.Status.State >= TaskState.Starting && now - task.Meta.CreatedAt > StuckAfter);
+    });
 
     /// <summary>A service that the revision added to the stack has no update that could fail.</summary>
     private bool IsFailedAddition(StackRevision revision, RecordedService recorded)

@@ -25,15 +25,20 @@ internal static class ComposeFiles
     public static InputFiles Of(Invocation run) => new(run.Context, run.List(Files));
 
     /// <summary>Warnings are told, and all errors together thrown.</summary>
-    public static StackPlan Plan(Invocation run, InputFiles files, string stack, bool builds)
+    public static async Task<StackPlan> PlanAsync(
+        Invocation run, InputFiles files, string stack, bool builds, CancellationToken ct)
     {
-        var input = InputOf(files, stack) with
+        var input = InputOf(files, stack) with { Profiles = [.. run.List(Profiles)], Builds = builds };
+        try
         {
-            Profiles = [.. run.List(Profiles)], Builds = builds,
-        };
-        var plan = Read(run, () => StackPlanner.Plan(input), areManifests: false);
-        Tell(run, plan.Warnings);
-        return plan;
+            var plan = await DeployedBuilds.PlanAsync(run, input, ct);
+            Tell(run, plan.Warnings);
+            return plan;
+        }
+        catch (ComposeException e)
+        {
+            throw Report(run, e, areManifests: false);
+        }
     }
 
     /// <inheritdoc cref="StackPlanner.Merge"/>
@@ -61,9 +66,14 @@ internal static class ComposeFiles
         }
         catch (ComposeException e)
         {
-            Tell(run, e.Problems.Where(problem => !problem.IsError));
-            throw Refusal(ExitCode.Usage, [.. e.Problems.Where(problem => problem.IsError)], areManifests);
+            throw Report(run, e, areManifests);
         }
+    }
+
+    private static CliException Report(Invocation run, ComposeException failure, bool areManifests)
+    {
+        Tell(run, failure.Problems.Where(problem => !problem.IsError));
+        return Refusal(ExitCode.Usage, [.. failure.Problems.Where(problem => problem.IsError)], areManifests);
     }
 
     private static ComposeInput InputOf(InputFiles files, string stack) =>

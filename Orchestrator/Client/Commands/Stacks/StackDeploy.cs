@@ -70,12 +70,13 @@ internal static class StackDeploy
             var stack = await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct);
             return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(ct);
         }
-        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds);
+        var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
         using var images = await StackBuild.PrepareAsync(run, plan, builds, ct);
         var space = await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
         var deployment = new StackDeployment([space], run.Out);
         await deployment.ValidateAsync(isPreview, ct);
         var steps = space.Steps;
+        ServiceUpdateCalls.Warn(run, [.. BackendWarnings.Of(steps)]);
         if (isPreview)
         {
             StackDifferences.Write(run.Out, steps);
@@ -85,9 +86,14 @@ internal static class StackDeploy
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
             run.Error.WriteLine(UpToDate);
         DeletedMounts.Warn(run, steps);
+        if (!run.IsOn("--detach"))
+            deployment.DeferRemovals(space);
         await deployment.SendAsync(deferred: [], ct);
         await run.Out.FlushAsync(ct);
-        return await WaitAsync(run, steps, timeout, ct);
+        var exitCode = await WaitAsync(run, steps, timeout, ct);
+        if (exitCode == ExitCode.Ok)
+            await deployment.RemoveLateAsync(ct);
+        return exitCode;
     }
 
     /// <summary>Waits unless the command is detached, and then prints the URLs.</summary>

@@ -13,6 +13,7 @@ internal sealed class StackDeployment
     private readonly List<StackRequests> _parts;
     private readonly Dictionary<StackRequest, NamespaceStep> _spaceOf = [];
     private readonly HashSet<NamespaceStep> _begun = [];
+    private readonly List<StackRequest> _late = [];
     private IReadOnlyList<StackRequest> _requests;
     private bool _isOrdered;
     private NamespaceStep? _current;
@@ -52,20 +53,49 @@ internal sealed class StackDeployment
     /// <param name="deferred">namespaces whose secrets and configs <see cref="RemoveFilesAsync"/> prunes</param>
     public async Task SendAsync(IReadOnlyList<NamespaceStep> deferred, CancellationToken ct)
     {
-        var requests = _requests.Except(deferred.SelectMany(FileRemovalsOf)).ToList();
+        var requests = _requests.Except(deferred.SelectMany(FileRemovalsOf)).Except(_late).ToList();
         if (_isOrdered)
             foreach (var request in requests)
                 await SendAsync(request, ct);
         else
             await LegacyDeployment.SendAsync(requests, request => SendAsync(request, ct));
-        foreach (var space in _spaces)
-            await StackRecording.FinishAsync(space.Run, space.Plan.Name, ct);
+        if (_late.Count == 0)
+            await FinishAsync(ct);
+    }
+
+    /// <summary>Leaves the <see cref="LateRemovals"/> of a Compose stack to <see cref="RemoveLateAsync"/>.</summary>
+    public void DeferRemovals(NamespaceStep space)
+    {
+        var services = space.Steps.Services;
+        if (!_isOrdered || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
+            return;
+        var names = LateRemovals.Choose(
+            space.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
+            [.. services.Select(step => step.Wanted)]);
+        // A removal that precedes a change releases something for it.
+        _late.AddRange(_requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
+            .Where(request => names.Contains(request.Name)).Reverse());
+        LateRemovals.Announce(space.Run, _late.Select(request => request.Name));
+    }
+
+    public async Task RemoveLateAsync(CancellationToken ct)
+    {
+        foreach (var request in _late)
+            await SendAsync(request, ct);
+        if (_late.Count > 0)
+            await FinishAsync(ct);
     }
 
     public async Task RemoveFilesAsync(NamespaceStep space, CancellationToken ct)
     {
         foreach (var request in FileRemovalsOf(space))
             await request.SendAsync(ct);
+    }
+
+    private async Task FinishAsync(CancellationToken ct)
+    {
+        foreach (var space in _spaces)
+            await StackRecording.FinishAsync(space.Run, space.Plan.Name, ct);
     }
 
     private IEnumerable<StackRequest> FileRemovalsOf(NamespaceStep space) => _requests

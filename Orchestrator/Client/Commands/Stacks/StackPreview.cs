@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -12,7 +13,10 @@ internal static class StackPreview
         plan = await StackPaths.KeepSourcesAsync(run, plan, ct);
         var state = await StackState.ReadAsync(run, plan, prunes, ct);
         plan = await LegacyAliases.OmitAsync(run, plan, state, ct);
-        return new(run, plan, await CheckAsync(run, plan, state, StackSteps.Between(plan, state, prunes), ct));
+        var steps = StackSteps.Between(plan, state, prunes);
+        ServiceUpdateCalls.Warn(run, RenamedData.Check(plan, state, steps));
+        await OneShotRetries.AddAsync(run, steps, ct);
+        return new(run, plan, await CheckAsync(run, plan, state, steps, ct));
     }
 
     /// <returns>the steps with their images</returns>

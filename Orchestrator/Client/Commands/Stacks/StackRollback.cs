@@ -28,26 +28,48 @@ internal static class StackRollback
         var requested = run.Count("--to");
         var plan = await StackHistory.ReadAsync(run, name => run.Api.PlanStackRollbackAsync(name, requested, ct));
         ServiceUpdateCalls.Warn(run, plan.Warnings);
+        var late = await FindLateRemovalsAsync(run, stack, plan, ct);
+        LateRemovals.Announce(run, late.Select(change => change.Name));
         if (plan.Changes.Count == 0)
             run.Error.WriteLine($"The stack already matches revision {Invariantly.Text(plan.Revision)}.");
         else
-            await SendAsync(run, stack, plan, ct);
+        {
+            await run.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
+            run.Out.WriteLine($"Rolling back stack {stack} to revision {Invariantly.Text(plan.Revision)}");
+            await SendAsync(run, stack, plan with { Changes = [.. plan.Changes.Except(late)] }, ct);
+        }
         await run.Out.FlushAsync(ct);
         var exitCode = run.IsOn("--detach")
             ? ExitCode.Ok
             : await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
                 plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
                 run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+        if (exitCode != ExitCode.Ok)
+            return exitCode;
+        await SendAsync(run, stack, plan with { Changes = late }, ct);
         // Until then, repeating the command continues this rollback instead of undoing it.
-        if (exitCode == ExitCode.Ok)
-            await run.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
+        await run.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
         return exitCode;
+    }
+
+    private static async Task<List<StackChangeDto>> FindLateRemovalsAsync(
+        Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
+    {
+        var removals = plan.Changes.Reverse().TakeWhile(change => change.Action == StackChangeDto.Remove)
+            .Where(change => change.Kind == StackChangeDto.Service).Reverse().ToList();
+        // The plan has no specs, so a service that is created again may need a removed one's DNS name or data.
+        if (run.IsOn("--detach") || removals.Count == 0
+            || plan.Changes.Any(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Create }))
+            return [];
+        var restored = plan.Services.ToHashSet(StringComparer.Ordinal);
+        var isKept = (await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
+            .ToLookup(service => restored.Contains(service.Spec.Name!));
+        var names = LateRemovals.Choose(isKept[false], isKept[true], wanted: []);
+        return removals.FindAll(change => names.Contains(change.Name));
     }
 
     private static async Task SendAsync(Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
     {
-        await run.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
-        run.Out.WriteLine($"Rolling back stack {stack} to revision {Invariantly.Text(plan.Revision)}");
         foreach (var change in plan.Changes)
         {
             var verb = change.Action switch

@@ -15,7 +15,7 @@ internal static class ServiceContainer
         var (added, dropped) = Capabilities(service);
         return new ContainerSpecDto
         {
-            Image = Image(service, stack.Builds ? ServiceBuild.ImageNameOf(key, stack) : null),
+            Image = Image(key, service, stack),
             Labels = stack.Marks.Label(Labels(service, stack.Reading)),
             // The API cannot tell an empty list from none; a single empty word clears the image's entrypoint.
             Command = Words(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),
@@ -43,10 +43,15 @@ internal static class ServiceContainer
         };
     }
 
-    /// <param name="builtName">for an image that is built and has no name; null if nothing is built</param>
-    private static string? Image(Section service, string? builtName)
+    private static string? BuiltName(string key, Section service, Stack stack)
     {
-        if ((service.Text("image") ?? (service.Has("build") ? builtName : null)) is not { Length: > 0 } text)
+        var name = ServiceBuild.ImageNameOf(key, stack);
+        return service.Has("build") && (stack.Builds || stack.IsBuildDeployed($"{name}:{Latest}")) ? name : null;
+    }
+
+    private static string? Image(string key, Section service, Stack stack)
+    {
+        if ((service.Text("image") ?? BuiltName(key, service, stack)) is not { Length: > 0 } text)
         {
             service.Error("no image is specified: " + (service.Has("build")
                 ? "use stack deploy --build, or set image to the name of the built image" : "add image: NAME:TAG"));

@@ -34,6 +34,9 @@ internal sealed class Stack
     /// <inheritdoc cref="ComposeInput.Builds"/>
     public bool Builds { get; init; }
 
+    /// <inheritdoc cref="ComposeInput.IsBuildDeployed"/>
+    public required Func<string, bool> IsBuildDeployed { get; init; }
+
     /// <inheritdoc cref="StackPlan.BuildableImages"/>
     public HashSet<string> BuildableImages { get; } = new(StringComparer.Ordinal);
 

@@ -1,0 +1,155 @@
+using Orchestrator.Client.CommandLine;
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Kubernetes;
+using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;
+
+namespace Orchestrator.Tests.Unit.Stacks;
+
+/// <summary>Later deployments of a Compose file, and those that follow a failure.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ComposeRedeploymentTests
+{
+    private const string DeployAndWait = "stack deploy --timeout 1s --prune --resolve-image never -c - shop";
+    private const string AfterMigration = "app: depends_on: {migrate: {condition: service_completed_successfully}}";
+
+    private ManifestCluster _cluster = null!;
+
+    [SetUp]
+    public async Task StartAsync() => _cluster = await ManifestCluster.StartAsync();
+
+    [TearDown]
+    public async Task StopAsync() => await _cluster.DisposeAsync();
+
+    [TestCase(TaskState.Failed, 1)]
+    [TestCase(TaskState.Rejected, 1)]
+    [TestCase(TaskState.Running, 0)]
+    [TestCase(TaskState.Complete, 0)]
+    public async Task Only_a_failed_one_shot_runs_again(TaskState state, int reruns)
+    {
+        var file = Compose("migrate:", AfterMigration);
+        await _cluster.OkAsync(Deploy, file);
+        await AddTaskAsync("shop_migrate", state);
+        await _cluster.OkAsync(Deploy, file);
+        await _cluster.OkAsync(Deploy, file);
+        Assert.That(_cluster.Service("shop_migrate").Spec.Template.ForceUpdate, Is.EqualTo(reruns));
+    }
+
+    [TestCase(AfterMigration, 2)]
+    [TestCase("app:", 1)]
+    public async Task A_failed_job_runs_again_if_a_service_waits_for_it(string app, int runs)
+    {
+        var file = Compose("migrate: deploy: {mode: replicated-job}", app);
+        await _cluster.OkAsync(Deploy, file);
+        var service = _cluster.Service("shop_migrate");
+        var failed = service.Job! with { Runs = [service.Job.Newest! with { Outcome = JobOutcome.Failed }] };
+        await _cluster.Host.ApplyAsync(Change.Update(service with { Job = failed }));
+        await _cluster.OkAsync(Deploy, file);
+        Assert.That(_cluster.Service("shop_migrate").Job!.Runs, Has.Length.EqualTo(runs));
+    }
+
+    [TestCase("depends_on: [cache]", "", true)]
+    [TestCase("environment: ['URL=redis://cache:6379']", "", true)]
+    [TestCase("environment: [MODE=nocache]", "", false)]
+    [TestCase("depends_on: [cache]", "ports: [{target: 1, published: 81, mode: host}]", false)]
+    [TestCase("depends_on: [cache]", "deploy: {resources: {reservations: {memory: 1g}}}", false)]
+    public async Task A_service_that_the_old_version_uses_is_pruned_after_the_update(string app, string cache, bool stays)
+    {
+        await _cluster.OkAsync(Deploy, Compose($"app: {app}", $"cache: {cache}"));
+        var task = await AddTaskAsync("shop_app", TaskState.Running);
+        var file = Compose("app: image: 'app:2', deploy: {replicas: 0}");
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            Assert.That((await _cluster.RunAsync(DeployAndWait, file)).ExitCode, Is.EqualTo(ExitCode.NotConverged));
+            Assert.That(_cluster.State.ServiceNamed("shop_cache") is not null, Is.EqualTo(stays));
+        }
+        await _cluster.Host.ApplyAsync(Change.Delete(task));
+        await _cluster.CompleteUpdateAsync("shop_app");
+        await _cluster.OkAsync(DeployAndWait.Replace("1s", "1h", StringComparison.Ordinal), file);
+        Assert.That(_cluster.State.ServiceNamed("shop_cache"), Is.Null);
+        Assert.That(await _cluster.OkAsync("stack rollback -d shop"), Does.Contain("to revision 1"));
+    }
+
+    [Test]
+    public async Task A_rollback_keeps_an_added_service_until_its_users_are_replaced()
+    {
+        await _cluster.OkAsync(Deploy, Compose("app: deploy: {replicas: 0}"));
+        await _cluster.OkAsync(Deploy, Compose("app: image: 'app:2', depends_on: [cache]", "cache:"));
+        await _cluster.RunAsync("stack rollback --timeout 1s shop");
+        Assert.That(_cluster.State.ServiceNamed("shop_cache"), Is.Not.Null);
+        await _cluster.CompleteUpdateAsync("shop_app");
+        Assert.That(await _cluster.OkAsync("stack rollback shop"), Does.Contain("Removing service shop_cache"));
+    }
+
+    [TestCase("", true)]
+    [TestCase(", deploy: {replicas: 2}", false)]
+    [TestCase(", deploy: {update_config: {order: stop-first}}", false)]
+    [TestCase(", deploy: {labels: {swarmnet.http.port: '80'}}", false)]
+    public async Task An_update_that_interrupts_the_backend_of_a_site_warns(string keys, bool warns)
+    {
+        const string Proxy = "web: depends_on: [app], deploy: {labels: {swarmnet.domain: a.test}}";
+        await _cluster.OkAsync(Deploy, Compose(Proxy, $"app: image: 'app:1'{keys}"));
+        await AddTaskAsync("shop_app", TaskState.Running);
+        var outcome = await _cluster.RunAsync(Deploy, Compose(Proxy, $"app: image: 'app:2'{keys}"));
+        Assert.That(outcome.Error.Contains("requests to shop_web", StringComparison.Ordinal), Is.EqualTo(warns));
+    }
+
+    [Test]
+    public async Task A_renamed_database_does_not_start_beside_its_predecessor([Values("data", "/srv/db")] string source)
+    {
+        var unpruned = Deploy.Replace("--prune ", "", StringComparison.Ordinal);
+        await _cluster.OkAsync(Deploy, File("db:"));
+        Assert.That(await _cluster.RefusedAsync(ExitCode.Conflict, unpruned, File("pg:")), Does.Contain("--prune"));
+        await _cluster.OkAsync(Deploy, File("pg:"));
+        var other = await _cluster.RunAsync(unpruned, File("worker: command: work,"));
+        Assert.That(other.ExitCode, Is.Zero);
+        Assert.That(other.Error, Does.Contain("shop_pg is not in the files"));
+
+        string File(string service) => Compose($"{service} volumes: ['{source}:/d']") + "volumes: {data: }";
+    }
+
+    [Test]
+    public async Task A_mount_that_leaves_its_volume_causes_a_warning()
+    {
+        await _cluster.OkAsync(Deploy, Compose("db: volumes: ['a:/d']") + "volumes: {a: }");
+        var outcome = await _cluster.RunAsync(Diff, Compose("db: volumes: ['b:/d']") + "volumes: {b: }");
+        Assert.That(outcome.Error, Does.Contain("volume shop_a is kept, but not copied"));
+    }
+
+    [Test]
+    public async Task A_service_without_an_image_keeps_its_deployed_build()
+    {
+        const string Built = "services: {app: {build: ., environment: [A=1]}}";
+        var image = $"shop_app:latest@sha256:{new string('a', 64)}";
+        Assert.That(await _cluster.RefusedAsync(ExitCode.Usage, Deploy, Built), Does.Contain("--build"));
+        await _cluster.OkAsync(Deploy, Compose($"app: image: '{image}'"));
+        Assert.That((await _cluster.RunAsync(Diff, Built)).Out, Does.Contain("+ A=1"));
+        await _cluster.OkAsync("stack deploy -d -c - shop", Built);
+        Assert.That(_cluster.Service("shop_app").Spec.Template.Container.Image, Is.EqualTo(image));
+    }
+
+    [TestCase(TaskState.Starting, 1)]
+    [TestCase(TaskState.Running, 2)]
+    public async Task A_rollback_skips_a_deployment_that_never_ran(TaskState state, int target)
+    {
+        await _cluster.OkAsync(Deploy, Compose("app:"));
+        await AddTaskAsync("shop_app", TaskState.Running);
+        await _cluster.OkAsync(Deploy, Compose("app: image: 'app:2'"));
+        await AddTaskAsync("shop_app", state);
+        await _cluster.OkAsync(Deploy, Compose("app: image: 'app:3'"));
+        Assert.That(await _cluster.OkAsync("stack rollback -d shop"), Does.Contain($"to revision {target}"));
+    }
+
+    /// <summary>Adds a task of the current template, created a minute before the service's last change.</summary>
+    private async Task<ServiceTask> AddTaskAsync(string name, TaskState state)
+    {
+        var service = _cluster.Service(name);
+        var task = new ServiceTask
+        {
+            Id = new TaskId($"task{_cluster.State.Index}"), ServiceId = service.Id, Revision = service.TemplateRevision,
+            Meta = ObjectMeta.New(service.Meta.UpdatedAt.AddMinutes(-1)), Slot = 1, Desired = TaskState.Running,
+            Status = new() { State = state },
+        };
+        await _cluster.Host.ApplyAsync(Change.Create(task));
+        return _cluster.State.Task(task.Id)!;
+    }
+}

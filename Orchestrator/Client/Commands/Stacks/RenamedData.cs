@@ -1,0 +1,70 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Checks the effect on data when a Compose file renames a service, a volume or a path. Pure.</summary>
+internal static class RenamedData
+{
+    /// <returns>warnings</returns>
+    /// <exception cref="CliException">a service would run twice on the same data, which corrupts a database</exception>
+    public static List<string> Check(StackPlan plan, StackState state, StackSteps steps)
+    {
+        var warnings = steps.Services.SelectMany(AbandonedVolumes).ToList();
+        var leftovers = (
+            from service in steps.Pruning(plan, state).Removed.ExceptBy(steps.Removed.Select(IdOf), IdOf)
+            where Runs(service.Spec)
+            from mount in DataOf(service.Spec)
+            select (mount, service.Spec)).ToLookup(pair => pair.mount, pair => pair.Spec);
+        var shared =
+            from step in steps.Services
+            where step.Before is null && Runs(step.Wanted)
+            from mount in DataOf(step.Wanted)
+            from old in leftovers[mount]
+            select new { New = step.Wanted, Old = old, mount.Source };
+        foreach (var pair in shared.DistinctBy(pair => (pair.New.Name, pair.Old.Name)))
+        {
+            var problem = $"service {pair.Old.Name} is not in the files, but would keep writing to {pair.Source} "
+                + $"beside {pair.New.Name}";
+            if (ProgramOf(pair.Old).SequenceEqual(ProgramOf(pair.New)))
+                throw new CliException(
+                    ExitCode.Conflict, $"{problem}, so nothing was sent", null,
+                    "If you renamed the service, add --prune. To run both, list both in the files.");
+            warnings.Add($"{problem}. If you renamed it, run: swarmnet service rm {pair.Old.Name}");
+        }
+        return warnings;
+
+        static string IdOf(ServiceDto service) => service.Id;
+    }
+
+    private static IEnumerable<string> AbandonedVolumes(ServiceStep step) =>
+        from old in step.Before?.Spec.Mounts() ?? []
+        where old is { Type: "volume", ReadOnly: false, Source.Length: > 0 }
+            && step.Wanted.Mounts().All(mount => mount.Source != old.Source)
+        from mount in DataOf(step.Wanted)
+        where mount.Target == old.Target?.TrimEnd('/')
+        select $"service {step.Name} now mounts {mount.Source} at {mount.Target}: the data in volume {old.Source} is "
+            + "kept, but not copied";
+
+    private static bool Runs(ServiceSpecDto spec) =>
+        spec.Mode is not ({ Replicated.Replicas: 0 } or { ReplicatedJob: not null } or { GlobalJob: not null });
+
+    /// <summary>Without sockets, the host's settings, and templates, which may differ for each service.</summary>
+    private static IEnumerable<(string Source, string Target)> DataOf(ServiceSpecDto spec) =>
+        from mount in spec.Mounts()
+        where mount is { ReadOnly: false, Source.Length: > 0 }
+            && !mount.Source.Contains(".Service.", StringComparison.Ordinal)
+            && !mount.Source.EndsWith(".sock", StringComparison.Ordinal)
+            && !mount.Target!.StartsWith("/etc/", StringComparison.Ordinal)
+        select (mount.Source!.TrimEnd('/'), mount.Target!.TrimEnd('/'));
+
+    private static IEnumerable<string> ProgramOf(ServiceSpecDto spec)
+    {
+        var container = spec.TaskTemplate!.ContainerSpec!;
+        return
+        [
+            ImageChoice.Tagged(container.Image), .. container.Command ?? [], .. container.Args ?? [],
+            .. container.Env ?? [], .. spec.TaskTemplate.Placement?.Constraints ?? [],
+        ];
+    }
+}
