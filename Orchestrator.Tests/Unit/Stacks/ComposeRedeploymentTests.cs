@@ -80,19 +80,6 @@ public sealed class ComposeRedeploymentTests
         Assert.That(await _cluster.OkAsync("stack rollback shop"), Does.Contain("Removing service shop_cache"));
     }
 
-    [TestCase("", true)]
-    [TestCase(", deploy: {replicas: 2}", false)]
-    [TestCase(", deploy: {update_config: {order: stop-first}}", false)]
-    [TestCase(", deploy: {labels: {swarmnet.http.port: '80'}}", false)]
-    public async Task An_update_that_interrupts_the_backend_of_a_site_warns(string keys, bool warns)
-    {
-        const string Proxy = "web: depends_on: [app], deploy: {labels: {swarmnet.domain: a.test}}";
-        await _cluster.OkAsync(Deploy, Compose(Proxy, $"app: image: 'app:1'{keys}"));
-        await AddTaskAsync("shop_app", TaskState.Running);
-        var outcome = await _cluster.RunAsync(Deploy, Compose(Proxy, $"app: image: 'app:2'{keys}"));
-        Assert.That(outcome.Error.Contains("requests to shop_web", StringComparison.Ordinal), Is.EqualTo(warns));
-    }
-
     [Test]
     public async Task A_renamed_database_does_not_start_beside_its_predecessor([Values("data", "/srv/db")] string source)
     {

@@ -76,7 +76,6 @@ internal static class StackDeploy
         var deployment = new StackDeployment([space], run.Out);
         await deployment.ValidateAsync(isPreview, ct);
         var steps = space.Steps;
-        ServiceUpdateCalls.Warn(run, [.. BackendWarnings.Of(steps)]);
         if (isPreview)
         {
             StackDifferences.Write(run.Out, steps);
