@@ -50,8 +50,8 @@ internal static class BackupDiagnosis
                         + (status.Error is null ? "" : $": {status.Error}"),
                         last, $"see {command} --show, fix the cause, and run {command}");
                 else if (status.Warning is { } warning)
-                    yield return new(Severity.Warn, Check, $"the backup of {subject} had a warning: {warning}", last,
-                        $"see {command} --show");
+                    yield return new(Severity.Warn, Check, $"the backup of {subject} had a warning: {warning}",
+                        "the newest snapshot may lack data", $"see {command} --show");
             }
         }
     }
