@@ -114,6 +114,7 @@ public sealed class UploadedPathTests
             """));
         await DeployAsync(volumes, "data/a=1");
         Assert.That((Mounts, Files), Is.EqualTo((mounts, "")));
+        Assert.That(await DeployAsync(volumes, "data/a=2"), Does.Contain("local changes to these paths are not deployed"));
     }
 
     [Test]

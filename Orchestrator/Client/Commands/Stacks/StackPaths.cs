@@ -99,8 +99,15 @@ internal static class StackPaths
     /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
     public static async Task<ImmutableArray<string>> BindAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
-        if (!steps.Services.Any(step => step.IsChange) || BindRequest(run, steps) is not { Paths: { } paths } request)
+        if (BindRequest(run, steps) is not { Paths: { } paths } request)
             return steps.NewFolders;
+        if (!steps.Services.Any(step => step.IsChange))
+        {
+            if (run.Address.SocketPath is null)
+                run.Error.WriteLine("Warning: local changes to these paths are not deployed, because tasks mount them "
+                    + $"from their nodes: {string.Join(", ", paths.Values)}");
+            return steps.NewFolders;
+        }
         BoundPathsDto bound;
         try
         {
