@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Sessions;
@@ -118,6 +119,20 @@ public sealed class SiteUpdateTests
         Assert.That((Serving().Length, IsHolding, HoldsConnections), Is.EqualTo((0, true, true)));
         Finish();
         Assert.That(_plane.Running(_id).Single().Revision, Is.EqualTo(1));
+    }
+
+    [Test]
+    public void An_update_warns_about_a_node_that_cannot_run_the_trial([Values] bool hasOlderNode)
+    {
+        Start(1);
+        if (hasOlderNode)
+            _plane.ChangeNode("one", node => node with
+            {
+                Description = node.Description with { Abilities = node.Description.Abilities & ~AgentAbilities.DataSafety },
+            });
+        var before = Service;
+        Update();
+        Assert.That(UpdateTrials.Warnings(_plane.State, before).Any(), Is.EqualTo(hasOlderNode));
     }
 
     [Test]

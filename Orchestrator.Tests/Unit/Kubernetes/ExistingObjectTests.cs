@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using static Orchestrator.Tests.Unit.Kubernetes.ManifestCluster;
 
@@ -51,6 +52,16 @@ public sealed class ExistingObjectTests
         await cluster.OkAsync("secret create db.b -", "z");
         await cluster.OkAsync(Deploy, web);
         Assert.That(Container.Secrets.Single().Name, Is.EqualTo("db.b"));
+    }
+
+    [Test]
+    public async Task A_pull_secret_warns_while_a_manager_is_older([Values(Formats.DataSafety - 1, Formats.DataSafety)] int level)
+    {
+        await using var mixed = new ManifestCluster(await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true));
+        await mixed.Host.Proposer.ProposeAsync(new Transaction { Format = level }, CancellationToken.None);
+        await mixed.ApplyAsync(Secret("login", ".dockerconfigjson: '{}'") + "type: kubernetes.io/dockerconfigjson");
+        var outcome = await mixed.RunAsync(Deploy, Deployment("web", pod: "imagePullSecrets: [{ name: login }]"));
+        Assert.That(outcome.Error.Contains("may be ignored", StringComparison.Ordinal), Is.EqualTo(level < Formats.DataSafety));
     }
 
     [Test]

@@ -1,11 +1,14 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Compares a plan with the cluster and resolves its images. Nothing is changed.</summary>
 internal static class StackPreview
 {
+    private const int PullSecretsFormat = 17;
+
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
     public static async Task<NamespaceStep> MakeAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
@@ -21,7 +24,7 @@ internal static class StackPreview
 
     /// <returns>the steps with their images</returns>
     /// <inheritdoc cref="MakeAsync"/>
-    public static Task<StackSteps> CheckAsync(
+    public static async Task<StackSteps> CheckAsync(
         Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
     {
         var conflicts = StackConflicts.Of(plan, state, steps)
@@ -29,7 +32,11 @@ internal static class StackPreview
         ComposeFiles.Tell(run, conflicts[false]);
         if (conflicts[true].Any())
             throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
-        return MapServicesAsync(plan, steps, step => StackImages.ChooseAsync(run, step, ct));
+        if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
+            && await run.Api.GetFeaturesAsync(ct) is not { ClusterFormat: >= PullSecretsFormat })
+            run.Error.WriteLine("Warning: imagePullSecrets may be ignored until all managers are upgraded. "
+                + "Use --with-registry-auth meanwhile.");
+        return await MapServicesAsync(plan, steps, step => StackImages.ChooseAsync(run, step, ct));
     }
 
     /// <exception cref="CliException">lists the errors of all services</exception>

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Gateway;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Autoscaling;
@@ -94,6 +95,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
             var warnings = await ServiceWrites.UpdateAsync(
                 manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy"));
             warnings = [.. warnings, .. KeptPodWarnings.Of(manager.State, stored)];
+            warnings = [.. warnings, .. UpdateTrials.Warnings(manager.State, stored)];
             warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec)];
             warnings =
                 [.. warnings, .. UnboundPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent)];
