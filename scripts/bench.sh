@@ -12,7 +12,8 @@
 # api: also compares creates by a user with those on the socket of the last release (scripts/testing/build-releases.sh), or of
 # the binary in SWARMNET_BENCH_BASELINE.
 #
-# stack: deploys 300 services with this version and with version 0.3, or the binary in SWARMNET_BENCH_BASELINE.
+# stack: deploys 300 services with managed builds of this version and of version 0.3. With SWARMNET_BENCH_BASELINE,
+# it compares the native binary with that one.
 #
 # autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/benchmarks.md.
 #
@@ -101,6 +102,7 @@ for name in "${names[@]}"; do
       continue ;;
     raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/testing/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
+    stack) scripts/testing/build-releases.sh >&2 ;;
     gateway) scripts/testing/need-packages.sh nginx-light caddy nghttp2-client ;;
     start | lifecycle | network | access | images | activation)
       scripts/testing/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base

@@ -16,13 +16,16 @@ internal sealed class StackDeployBenchmark
     [TestCase("compose"), TestCase("manifests")]
     public async Task Deployments_beside_the_released_version(string format)
     {
-        var baseline = Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") ?? ReleasedVersion.Require(ReleasedVersion.Third);
+        // The cached release is a managed build, which would lose against a native one.
+        var (baseline, program) = Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { } given
+            ? (given, Programs.Swarmnet)
+            : (ReleasedVersion.Require(ReleasedVersion.Third), Path.Combine(AppContext.BaseDirectory, "swarmnet"));
         Func<int, string> file = format == "compose" ? Compose : Manifests;
         List<List<double>> released = [], current = [];
         for (var round = 0; round < Rounds; round++)
         {
             released.Add(await MeasureAsync(baseline, file));
-            current.Add(await MeasureAsync(Programs.Swarmnet, file));
+            current.Add(await MeasureAsync(program, file));
         }
         foreach (var (index, step) in Steps.Index())
         {
