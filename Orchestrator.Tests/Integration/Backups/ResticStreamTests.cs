@@ -95,7 +95,13 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         Assert.That((await RunAsync(Precopy, allNew)).IsEmptied);
         Assert.That(SnapshotIds(), Is.Empty);
         var saved = await MustAsync(BackUpStream, _request with { MinDumpBytes = 100, HadDataAt = DateTimeOffset.MaxValue }, Dump());
-        await MustAsync(Prune, _request with { Forget = [saved.Snapshot] });
+        var forget = _request with { Forget = [saved.Snapshot] };
+        var pruned = await RunAsync(Prune, forget);
+        // A restic that is interrupted while it locks leaves its lock. The node removes it, and the leader retries.
+        if (pruned.IsLocked)
+            pruned = await RunAsync(Prune, forget);
+        Assert.That(pruned.Error, Is.Empty);
+        Assert.That(SnapshotIds(), Is.Empty);
 
         ResticExchange Dump() => new(this, TimeProvider.System) { Input = async (write, ct) => await write(new byte[100], ct) };
     }
