@@ -15,7 +15,7 @@
 # stack: deploys 300 services with managed builds of this version and of version 0.3. With SWARMNET_BENCH_BASELINE,
 # it compares the native binary with that one.
 #
-# autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/benchmarks.md.
+# autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/reference/benchmarks.md.
 #
 # gateway: the proxy beside nginx, Caddy and Traefik, on loopback. Traefik comes from conda-forge and needs micromamba.
 # With SWARMNET_BENCH_BASELINE, the absolute path of another native binary, it runs beside that one instead.

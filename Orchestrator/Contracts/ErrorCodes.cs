@@ -1,7 +1,7 @@
 namespace Orchestrator.Contracts;
 
 /// <summary>
-/// The values of <see cref="ErrorDto.Code"/>, described in docs/api.md. A released code is never renamed.
+/// The values of <see cref="ErrorDto.Code"/>, described in docs/reference/api.md. A released code is never renamed.
 /// Codes are strings so that a client can read those of a newer server.
 /// </summary>
 public static class ErrorCodes

@@ -46,7 +46,7 @@ internal sealed partial class TutorialTests
         foreach (var host in Hosts)
             await InstallAsync(lab, host);
 
-        var tutorial = await File.ReadAllTextAsync($"{Programs.RepositoryRoot}/docs/tutorial.md");
+        var tutorial = await File.ReadAllTextAsync($"{Programs.RepositoryRoot}/docs/start/tutorial.md");
         foreach (Match line in Prompt().Matches(tutorial))
         {
             var (host, written) = (int.Parse(line.Groups["host"].Value, null), line.Groups["command"].Value);

@@ -14,7 +14,7 @@ public sealed class CliReferenceTests
     [Test]
     public void The_reference_matches_the_command_tree()
     {
-        var path = Path.Combine(SourceTree.RootDirectory, "docs", "cli.md");
+        var path = Path.Combine(SourceTree.RootDirectory, "docs/reference/cli.md");
         var page = new ReferencePage([DaemonCommand.Create(), SampleCommand.Create()]).Render();
         if (Environment.GetEnvironmentVariable("REWRITE") == "1")
             File.WriteAllText(path, page);

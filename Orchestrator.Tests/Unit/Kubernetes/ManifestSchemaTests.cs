@@ -60,7 +60,7 @@ public sealed class ManifestSchemaTests
             foreach (var rules in type.Rules.GroupBy(rule => (rule.Support, Details: Details(rule))))
                 text.Append($"| {type.Name} | `{string.Join(", ", rules.Select(rule => rule.Name)).Replace(", ", "`, `")}` "
                     + $"| {Word(rules.Key.Support)} | {rules.Key.Details} |\n");
-        var path = Path.Join(SourceTree.RootDirectory, "docs/kubernetes-fields.md");
+        var path = Path.Join(SourceTree.RootDirectory, "docs/reference/kubernetes-fields.md");
         var parts = File.ReadAllText(path).Split(Marker);
         if (Environment.GetEnvironmentVariable("REWRITE") == "1")
             File.WriteAllText(path, parts[0] + Marker + text);

@@ -30,7 +30,7 @@ public sealed class ServiceOptionsTests
     public void The_manual_lists_the_declared_options()
     {
         const string Header = "| label | flag | value | default | description |\n|---|---|---|---|---|\n";
-        var path = Path.Combine(SourceTree.RootDirectory, "docs", "reference.md");
+        var path = Path.Combine(SourceTree.RootDirectory, "docs/reference/settings.md");
         var manual = File.ReadAllText(path);
         var start = manual.IndexOf(Header, StringComparison.Ordinal) + Header.Length;
         Assert.That(start, Is.GreaterThan(Header.Length), "the table's header is missing");

@@ -167,7 +167,7 @@ public sealed class PluginHostTests
     {
         if (!File.Exists("/usr/bin/python3"))
             Assert.Ignore("needs python3");
-        var manual = await File.ReadAllTextAsync(Path.Combine(Programs.RepositoryRoot, "docs", "plugins.md"));
+        var manual = await File.ReadAllTextAsync(Path.Combine(Programs.RepositoryRoot, "docs/reference/plugins.md"));
         _folder.Install("hello", Block("json"), Block("python"), "plugin.py");
         await using var host = Start();
         host.Assign([]);

@@ -43,7 +43,7 @@ public sealed class ApiClientRuleTests
     [Test]
     public void The_API_page_lists_exactly_the_error_codes()
     {
-        var section = File.ReadAllText(Path.Combine(SourceTree.RootDirectory, "docs", "api.md")).Split("\n## ")
+        var section = File.ReadAllText(Path.Combine(SourceTree.RootDirectory, "docs/reference/api.md")).Split("\n## ")
             .Single(text => text.StartsWith("Error codes", StringComparison.Ordinal));
         Assert.That(
             Regex.Matches(section, @"^\| `(\w+)`", RegexOptions.Multiline).Select(row => row.Groups[1].Value),

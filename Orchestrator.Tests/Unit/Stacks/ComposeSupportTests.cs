@@ -13,7 +13,7 @@ using Orchestrator.Tests.Unit.Rules;
 namespace Orchestrator.Tests.Unit.Stacks;
 
 /// <summary>
-/// The planner has no list of keys, so the tables of <c>docs/compose.md</c> come from observing it: the error for an
+/// The planner has no list of keys, so the tables of <c>docs/reference/compose.md</c> come from observing it: the error for an
 /// unknown key names the valid keys of a section, and each of them is planned with sample values.
 /// </summary>
 public sealed class ComposeSupportTests
@@ -44,7 +44,7 @@ public sealed class ComposeSupportTests
     [Test]
     public void The_manual_lists_what_the_planner_does_with_each_key()
     {
-        var path = Path.Combine(SourceTree.RootDirectory, "docs", "compose.md");
+        var path = Path.Combine(SourceTree.RootDirectory, "docs/reference/compose.md");
         var manual = File.ReadAllText(path);
         Assert.That(manual, Does.Contain(Marker));
         var start = manual.IndexOf(Marker, StringComparison.Ordinal) + Marker.Length;

@@ -11,7 +11,7 @@ using Orchestrator.Tests.Unit.Rules;
 
 namespace Orchestrator.Tests.Unit.Api.OpenApi;
 
-/// <summary>Compares <c>docs/openapi.json</c> with the code and with real responses. <c>REWRITE=1</c> regenerates it.</summary>
+/// <summary>Compares <c>docs/reference/openapi.json</c> with the code and with real responses. <c>REWRITE=1</c> regenerates it.</summary>
 public sealed class OpenApiTests
 {
     private const string Spec = """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"app:2"}}}""";
@@ -53,7 +53,7 @@ public sealed class OpenApiTests
     [Test]
     public void The_published_document_is_current()
     {
-        var path = Path.Combine(SourceTree.RootDirectory, "docs", "openapi.json");
+        var path = Path.Combine(SourceTree.RootDirectory, "docs/reference/openapi.json");
         var text = OpenApiDocument.Create(_host.Endpoints).ToJsonString(Readable) + "\n";
         if (Environment.GetEnvironmentVariable("REWRITE") == "1")
             File.WriteAllText(path, text);
