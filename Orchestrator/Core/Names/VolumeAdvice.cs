@@ -11,6 +11,13 @@ public static class VolumeAdvice
     /// <inheritdoc cref="Lost"/>
     public static string NodeDown(string arguments) => $"bring the node back; or {Lost(arguments)}";
 
+    /// <summary>For a volume whose node is down or was removed.</summary>
+    public static string NodeLost(string node, string arguments) =>
+        $"{ReplaceNode(node)}; or {StartEmpty(arguments)}";
+
+    public static string ReplaceNode(string node) =>
+        $"restore the node's volumes from their backups: swarmnet node replace {node}";
+
     /// <summary>For a volume whose node responds, but does not run its task.</summary>
     public static string Movable(string arguments) =>
         $"move the data: swarmnet volume move {arguments} NODE; or {StartEmpty(arguments)}";

@@ -83,6 +83,9 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
     [Key(26)] public bool IsOnNetworkStorage { get; init; }
 
+    /// <summary>The volume is lost, so the dump is loaded into a new copy instead of the running task.</summary>
+    [Key(28)] public bool LoadsNewCopy { get; init; }
+
     /// <summary>It prepares and prunes for its whole group.</summary>
     public bool IsFirst => Group.Length == 0 || Group == Id;
 

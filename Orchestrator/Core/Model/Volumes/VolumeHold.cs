@@ -23,6 +23,12 @@ public sealed record VolumeHold
 
     /// <summary>The node has resumed one of those tasks, so the copy may have changed since the stop.</summary>
     [Key(5)] public bool IsBroken { get; init; }
+
+    /// <summary>
+    /// A dump is being loaded into the active copy, whose tasks are isolated. The stale copy with the same hold becomes
+    /// active again if that fails.
+    /// </summary>
+    [Key(6)] public bool IsLoading { get; init; }
 }
 
 /// <summary>A stored operation whose row outlives its holds.</summary>
