@@ -19,6 +19,18 @@ public sealed record BackupPolicyDto
     /// </summary>
     public IReadOnlyList<string>? Command { get; set; }
 
+    /// <summary>Reads a dump from standard input. If absent in a policy with a command, the stored one stays.</summary>
+    public IReadOnlyList<string>? RestoreCommand { get; set; }
+
+    /// <summary>
+    /// <c>all</c> (default), or <c>one</c> to dump one ready member of a slot template. If absent in a policy with a
+    /// command, the stored value stays.
+    /// </summary>
+    public string? Members { get; set; }
+
+    /// <summary>The stack whose files declare the policy. If absent, the stored value stays.</summary>
+    public string? Stack { get; set; }
+
     /// <summary>A cron expression; absent for manual backups only.</summary>
     public string? Schedule { get; set; }
 
@@ -92,6 +104,9 @@ public sealed record BackupRunDto
     public string Id { get; set; } = "";
 
     public string Volume { get; set; } = "";
+
+    /// <summary>If the volume is a slot template, the volume of the member that runs the command.</summary>
+    public string? Member { get; set; }
 
     /// <summary><c>backup</c> or <c>restore</c>.</summary>
     public string Operation { get; set; } = "";

@@ -35,12 +35,15 @@ public sealed record StackChangeDto
     public const string Secret = "secret";
     public const string Config = "config";
     public const string Network = "network";
+    public const string BackupPolicy = "backup-policy";
 
     public const string Create = "create";
     public const string Update = "update";
     public const string Remove = "remove";
 
-    /// <summary><c>service</c>, <c>service-name</c>, <c>secret</c>, <c>config</c> or <c>network</c>.</summary>
+    /// <summary>
+    /// <c>service</c>, <c>service-name</c>, <c>secret</c>, <c>config</c>, <c>network</c> or <c>backup-policy</c>.
+    /// </summary>
     public string Kind { get; set; } = "";
 
     public string Name { get; set; } = "";

@@ -1,10 +1,11 @@
+using System.Text.RegularExpressions;
 using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
 /// <summary>Where, when and how a volume, the volumes of a slot template or the cluster state are backed up.</summary>
 [MessagePackObject]
-public sealed record BackupPolicy : IStoreObject, INamespaced
+public sealed partial record BackupPolicy : IStoreObject, INamespaced
 {
     public const string SlotTemplate = "{{.Task.Slot}}";
 
@@ -35,6 +36,12 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
     /// <summary>Encrypts the cluster state. Not a cluster secret, which a namespace's users could mount.</summary>
     [Key(9)] public string Passphrase { get; init; } = "";
 
+    /// <summary>The stack whose files declare it; empty if none does.</summary>
+    [Key(10)] public string Stack { get; init; } = "";
+
+    /// <summary>It existed before the stack declared it, so a rollback does not remove it.</summary>
+    [Key(11)] public bool IsAdopted { get; init; }
+
     public bool IsCluster => Volume.Length == 0;
 
     public string Key => KeyOf(Namespace, Volume);
@@ -43,10 +50,15 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 
     public static string KeyOf(string space, string volume) => volume.Length == 0 ? "cluster" : $"{space}/{volume}";
 
+    public static bool IsTemplate(string volume) => volume.Contains(SlotTemplate, StringComparison.Ordinal);
+
+    /// <summary>Gives all spellings of a slot or an ordinal one form, because they match the same names.</summary>
+    public static string Normalize(string volume) => SlotOrOrdinal().Replace(volume, SlotTemplate);
+
     /// <param name="pattern">as <see cref="Volume"/></param>
     public static bool Matches(string pattern, string volume)
     {
-        if (pattern.Split(SlotTemplate) is not [var prefix, var suffix])
+        if (volume == pattern || pattern.Split(SlotTemplate) is not [var prefix, var suffix])
             return volume == pattern;
         return volume.Length > prefix.Length + suffix.Length
             && volume.StartsWith(prefix, StringComparison.Ordinal) && volume.EndsWith(suffix, StringComparison.Ordinal)
@@ -59,6 +71,9 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 
     /// <summary>Omits the passphrase.</summary>
     public override string ToString() => $"backup policy {Key}";
+
+    [GeneratedRegex(@"\{\{ *\.Task\.(Slot|Ordinal) *\}\}")]
+    private static partial Regex SlotOrOrdinal();
 }
 
 /// <summary>The part of a policy that a run copies, so that a change of the policy does not affect the run.</summary>
@@ -67,6 +82,8 @@ public sealed record BackupSettings
 {
     /// <summary>In <see cref="CommandAccess"/>: the author may enter every task.</summary>
     public const string AnyAccess = "*";
+
+    public static readonly TimeSpan DefaultDowntime = TimeSpan.FromMinutes(30);
 
     [Key(0)] public required BackupRepository Repository { get; init; }
 
@@ -81,6 +98,12 @@ public sealed record BackupSettings
     [Key(4)] public BackupRetention Retention { get; init; } = new();
 
     [Key(5)] public TimeSpan MaxDowntime { get; init; }
+
+    /// <summary>The template's volumes are replicas. Runs and snapshots then have the template's name.</summary>
+    [Key(6)] public bool DumpsOneMember { get; init; }
+
+    /// <summary>Reads a dump from standard input, in a restore that names no command.</summary>
+    [Key(7)] public ImmutableArray<string> RestoreCommand { get; init; } = [];
 }
 
 [MessagePackObject]

@@ -42,6 +42,9 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>All that the services and service names use, including external ones.</summary>
     [Key(13)] public ImmutableArray<RecordedNetwork> Networks { get; init; } = [];
 
+    /// <summary>Ordered by volume.</summary>
+    [Key(14)] public ImmutableArray<RecordedBackupPolicy> BackupPolicies { get; init; } = [];
+
     public string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
 
     public string? UniqueName => null;
@@ -85,4 +88,23 @@ public sealed record RecordedNetwork
     [Key(0)] public required NetworkId Id { get; init; }
 
     [Key(1)] public required NetworkSpec Spec { get; init; }
+}
+
+/// <summary>A backup policy without its progress and its author's permissions.</summary>
+[MessagePackObject]
+public sealed record RecordedBackupPolicy
+{
+    [Key(0)] public required string Volume { get; init; }
+
+    [Key(1)] public required BackupSettings Settings { get; init; }
+
+    [Key(2)] public string Schedule { get; init; } = "";
+
+    [Key(3)] public string TimeZone { get; init; } = "";
+
+    public static RecordedBackupPolicy Of(BackupPolicy policy) => new()
+    {
+        Volume = policy.Volume, Settings = policy.Settings with { CommandAccess = [] }, Schedule = policy.Schedule,
+        TimeZone = policy.TimeZone,
+    };
 }
