@@ -15,11 +15,15 @@ internal static class RunProgress
     {
         foreach (var warning in started.Warnings)
             run.Error.WriteLine($"Warning: {warning}.");
-        if (run.IsOn("--detach"))
-        {
-            run.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
-            return ExitCode.Ok;
-        }
+        if (!run.IsOn("--detach"))
+            return await WaitAsync(run, volume, started, ct);
+        run.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
+        return ExitCode.Ok;
+    }
+
+    public static async Task<int> WaitAsync(
+        Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
+    {
         var (open, code, shown) = (started.Runs.Select(one => one.Id).ToHashSet(), ExitCode.Ok, "");
         var redraws = run.Context is { ErrorIsTerminal: true, IsDumb: false };
         var erase = redraws ? "\r\e[K" : "";
@@ -82,6 +86,7 @@ internal static class RunProgress
         "saving" => "saving the snapshot",
         "pruning" => "removing old snapshots",
         "restoring" => "downloading into a new copy",
+        "starting" => "starting the task on an empty copy, without traffic",
         "importing" => "running the restore command",
         var other => other,
     };

@@ -8,19 +8,7 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>Converts policies, runs and snapshots to their JSON contracts. Pure.</summary>
 internal static class BackupMapper
 {
-    public static string WordOf(BackupPhase phase) => phase switch
-    {
-        BackupPhase.Queued => "queued",
-        BackupPhase.Preparing => "preparing",
-        BackupPhase.Precopying => "precopying",
-        BackupPhase.Stopping => "stopping",
-        BackupPhase.Saving => "saving",
-        BackupPhase.Pruning => "pruning",
-        BackupPhase.Restoring => "restoring",
-        BackupPhase.Importing => "importing",
-        BackupPhase.Succeeded => BackupRunDto.Succeeded,
-        BackupPhase.Failed => BackupRunDto.Failed,
-    };
+    public static string WordOf(BackupPhase phase) => phase.ToString().ToLowerInvariant();
 
     public static BackupStatusDto Write(BackupStatus status) => new()
     {

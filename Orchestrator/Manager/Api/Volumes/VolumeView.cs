@@ -78,8 +78,11 @@ internal sealed class VolumeView(StateSnapshot state)
         var (node, arguments) = (state.Node(volume.NodeId), EngineNames.Arguments(volume.Name));
         if (IsSuperseded(volume))
             return VolumeReference.To(volume).SupersededAdvice(volume.Hostname);
-        if (node is null || IsMissing(volume))
+        if (IsMissing(volume))
             return VolumeAdvice.Lost(arguments);
-        return node.IsDown && !volume.Slots.IsEmpty ? VolumeAdvice.NodeDown(arguments) : null;
+        var withoutNode = VolumeAdvice.NodeLost(volume.Hostname, arguments);
+        if (node is null)
+            return withoutNode;
+        return node.IsDown && !volume.Slots.IsEmpty ? $"bring the node back; or {withoutNode}" : null;
     }
 }
