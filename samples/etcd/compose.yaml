@@ -10,6 +10,7 @@ services:
       ETCD_ADVERTISE_CLIENT_URLS: "http://etcd-{{.Task.Slot}}:2379"
       ETCD_INITIAL_ADVERTISE_PEER_URLS: "http://etcd-{{.Task.Slot}}:2380"
       ETCD_INITIAL_CLUSTER: etcd-1=http://etcd-1:2380,etcd-2=http://etcd-2:2380,etcd-3=http://etcd-3:2380
+      ETCD_INITIAL_CLUSTER_STATE: ${ETCD_STATE:-new}
     volumes:
       - data:/data
     healthcheck:
@@ -24,6 +25,7 @@ services:
       labels:
         # The health check needs a quorum, so members must resolve each other before they are healthy.
         swarmnet.publish-not-ready: "true"
+        swarmnet.max-unavailable: "1"
 
 volumes:
   data:

@@ -8,6 +8,3 @@ services:
     healthcheck:
       interval: 30s
       start_interval: 2s
-    deploy:
-      labels:
-        swarmnet.max-unavailable: "1"
