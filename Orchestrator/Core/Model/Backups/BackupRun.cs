@@ -83,6 +83,9 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
     [Key(26)] public bool IsOnNetworkStorage { get; init; }
 
+    /// <summary>Null unless <see cref="Volume"/> is a slot template.</summary>
+    [Key(27)] public BackupMember? Member { get; init; }
+
     /// <summary>The volume is lost, so the dump is loaded into a new copy instead of the running task.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }
 
