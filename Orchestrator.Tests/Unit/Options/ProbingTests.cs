@@ -60,7 +60,7 @@ public sealed class ProbingTests
     public void Only_the_released_settings_run_on_older_nodes()
     {
         string[] released = ["cmd", "http", "tcp", "interval", "timeout", "start-period", "retries"];
-        foreach (var kind in ProbeOptions.Kinds)
+        foreach (var kind in ProbeOptions.Kinds.Remove(ServiceOptions.Primary))
             foreach (var option in kind.All)
                 Assert.That((option.RequiredFormat, option.RequiredAbility), Is.EqualTo(
                     kind != ServiceOptions.Startup && released.Contains(option.Label[kind.Prefix.Length..])

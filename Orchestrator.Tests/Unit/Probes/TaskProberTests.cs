@@ -151,6 +151,25 @@ internal sealed class TaskProberTests
         Assert.That(rig.Records.Single().Assignment.Template.Container.Env, Is.Empty);
     }
 
+    [Test]
+    public async Task The_role_follows_the_probe_and_leaves_the_task_ready([Values] bool isEngineDown)
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        rig.Runtime.Answer = _ => No;
+        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Primary.Prefix)));
+        await rig.UntilAsync(1, TaskState.Running);
+        Assert.That(rig.StatusOf(1)!.IsPrimary, Is.False);
+
+        rig.Runtime.Answer = _ => Yes;
+        await PassAsync(rig, 1);
+        await Eventually.True("the promotion", () => rig.StatusOf(1)!.IsPrimary);
+
+        rig.Runtime.Answer = _ => isEngineDown ? throw new RuntimeException(RuntimeFailure.Unavailable, "gone") : No;
+        await PassAsync(rig, 1);
+        await Eventually.True("the demotion", () => !rig.StatusOf(1)!.IsPrimary);
+        Assert.That(rig.StatusOf(1)!.Serves, Is.True);
+    }
+
     private static Assignment With(params string[] options) => Assignments.Of() with
     {
         ServiceLabels = StringMap.Empty.AddRange(

@@ -65,6 +65,9 @@ public sealed record TaskStatusDto
     /// <summary>Not in Docker's API: the limit that keeps an update or a drain from stopping the task.</summary>
     public string? StopBlockedBy { get; set; }
 
+    /// <summary>Not in Docker's API: whether the task is its service's primary; absent without a role probe.</summary>
+    public bool? Primary { get; set; }
+
     public ContainerStatusDto? ContainerStatus { get; set; }
 
     /// <summary>Not in Docker's API: the init containers and sidecars.</summary>

@@ -133,6 +133,9 @@ public sealed record TaskRowDto
     public int? ExitCode { get; set; }
 
     public ulong Revision { get; set; }
+
+    /// <inheritdoc cref="TaskStatusDto.Primary"/>
+    public bool? Primary { get; set; }
 }
 
 /// <summary>What the tasks on a node keep for themselves.</summary>

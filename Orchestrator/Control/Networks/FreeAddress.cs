@@ -10,8 +10,10 @@ namespace Orchestrator.Control.Networks;
 public static class FreeAddress
 {
     /// <param name="owner">the id of who gets it: where the search begins</param>
+    /// <param name="taken">an address that the same transaction claims</param>
     public static bool TryFind(
-        StateSnapshot state, SwarmNetwork network, string owner, [NotNullWhen(true)] out NetworkAddress? address)
+        StateSnapshot state, SwarmNetwork network, string owner, [NotNullWhen(true)] out NetworkAddress? address,
+        NetworkAddress? taken = null)
     {
         address = null;
         var space = AddressSpace.Of(network);
@@ -30,9 +32,12 @@ public static class FreeAddress
         UInt128? FirstFree(AddressSpace among, UInt128 next)
         {
             for (var left = among.Count; left > 0; left--, next = among.After(next))
-                if (!state.Claims.ContainsKey(Claim.Address(network.Id, among.TextOf(next))))
+                if (IsFree(among.TextOf(next)))
                     return next;
             return null;
         }
+
+        bool IsFree(string text) => text != taken?.Address && text != taken?.Address6
+            && !state.Claims.ContainsKey(Claim.Address(network.Id, text));
     }
 }

@@ -23,11 +23,12 @@ public static class ServiceClaims
         if (problem is not null
             || !(KeepsMovedPorts(own, wanted)
                 || PublishedPorts.TryChoose(state.Unscoped, wanted, out ports, out problem))
-            || !TryFindAddresses(state, wanted, out var addresses, out problem))
+            || !TryFindAddresses(state, wanted, out var addresses, out problem)
+            || !TryFindPrimaryAddresses(state, wanted, addresses, out var primary, out problem))
             return false;
         if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, wanted.Id, addresses) is { } ingress)
             addresses = addresses.Add(ingress);
-        service = wanted with { VirtualAddresses = addresses, IngressPorts = ports };
+        service = wanted with { VirtualAddresses = addresses, PrimaryAddresses = primary, IngressPorts = ports };
         return true;
     }
 
@@ -91,6 +92,33 @@ public static class ServiceClaims
             return null;
         return state.Service(service)?.VirtualAddresses.FirstOrDefault(address => address.Network == ingress.Id)
             ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
+    }
+
+    /// <summary>Also with the endpoint mode dnsrr: a client that resolves the name once must follow a failover.
+    /// </summary>
+    /// <param name="taken">the service's other virtual addresses</param>
+    private static bool TryFindPrimaryAddresses(
+        StateSnapshot state, Service wanted, ImmutableArray<NetworkAddress> taken,
+        out ImmutableArray<NetworkAddress> addresses, [NotNullWhen(false)] out string? problem)
+    {
+        (addresses, problem) = ([], null);
+        if (state.Level < Formats.DataSafety || ServiceOptions.Primary.Read(wanted.Spec.Labels) is null)
+            return true;
+        var kept = state.Service(wanted.Id)?.PrimaryAddresses ?? [];
+        foreach (var network in state.NetworksOf(wanted.Spec).Where(network => !network.Spec.Ingress))
+        {
+            var address = kept.FirstOrDefault(has => has.Network == network.Id);
+            var other = taken.FirstOrDefault(has => has.Network == network.Id);
+            if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address, other))
+            {
+                problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for "
+                    + $"primary.{wanted.Spec.Name}: stop workloads that do not need the network, or "
+                    + NetworkGrowth.RemedyFor(state, network);
+                return false;
+            }
+            addresses = addresses.Add(address);
+        }
+        return true;
     }
 
     private static bool TryFindAddresses(

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
@@ -22,6 +23,9 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
     private ILookup<(string Namespace, string Budget), Service> Members => field ??= _state.Services.Values
         .SelectMany(service => DisruptionBudget.Of(service.Spec), (service, budget) => (service, budget.Name))
         .ToLookup(one => (one.service.Namespace, one.Name), one => one.service);
+
+    private PrimaryLast DrainOrder =>
+        field ??= new(_state, standby => Serves(standby) && NodeFitness.IsDrained(_state, standby));
 
     /// <summary>The answers so far depend on the tasks of more than one service.</summary>
     public bool SpansServices => _replicas.Count > 1;
@@ -49,7 +53,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
                 return $"{limit.Text}, but {Replicas(lost.Length)} would have to stop";
             return $"{limit.Text}, and {Replicas(others)} {(others == 1 ? "is" : "are")} not ready";
         }
-        return null;
+        return purpose == StopPurpose.Eviction ? DrainOrder.ReasonToWait(serving) : null;
     }
 
     /// <summary>Counts the tasks as stopped, unless they must wait.</summary>

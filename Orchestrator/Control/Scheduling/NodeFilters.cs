@@ -294,6 +294,7 @@ internal static class NodeFilters
         : group.Request.Needs.HasFlag(AgentAbilities.ServiceNames) && !Can(AgentAbilities.DataSafety, group, candidate)
             ? "service names for single replicas"
         : !Can(AgentAbilities.SecretDrivers, group, candidate) ? "secrets with a driver"
+        : !Can(AgentAbilities.RoleProbes, group, candidate) ? "role probes and primary.SERVICE"
         : !Can(Uploads.Ability, group, candidate) && group.Request.Spec.Template.HasUploads() ? Uploads.Feature
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
             group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies,

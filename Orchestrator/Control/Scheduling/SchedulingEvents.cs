@@ -50,6 +50,7 @@ internal static class SchedulingEvents
     /// <summary>An address or a port of every node that was the service's own.</summary>
     private static bool GivesBack(Service? old, Service? service) => old is not null
         && (old.VirtualAddresses.Except(service?.VirtualAddresses ?? []).Any()
+            || old.PrimaryAddresses.Except(service?.PrimaryAddresses ?? []).Any()
             || (GatewayOptions.Domains.IsSet(old.Spec)
                 && (service is null || !GatewayOptions.Domains.IsSet(service.Spec)))
             || old.IngressPorts.Except(service?.IngressPorts ?? []).Any());

@@ -45,6 +45,7 @@ internal sealed class SchedulingRequest
         Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
         Needs |= GatewayNeeds.Of(state, current, Networks);
         Needs |= ServiceNameNeeds.Of(state, Networks);
+        Needs |= PrimaryNameNeeds.Of(state, Networks);
         Dependencies = Core.Model.Dependencies.Of(spec);
         // Changing the strategy replaces no tasks, so their revision may name an earlier one.
         Strategy = StrategyOf(current, state);

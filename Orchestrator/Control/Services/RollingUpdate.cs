@@ -49,6 +49,7 @@ internal static class RollingUpdate
             (room, stalled) = (0, 0);
         var followed = new HashSet<TaskSlot>();
         var forecast = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, leaving, successors));
+        var order = new Lazy<PrimaryLast>(() => OrderOf(plan, progress, leaving, successors));
         // Slots that do not run lose nothing: they go first.
         foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At)
             .ThenBy(task => plan.IsOrdered ? -task.Slot : task.Slot))
@@ -66,7 +67,15 @@ internal static class RollingUpdate
                     plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
                 continue;
             }
-            if (successors.TryGetValue(slot, out var successor))
+            var successor = successors.GetValueOrDefault(slot);
+            // A task may be promoted while its successor is prepared. One that has been released cannot be withdrawn.
+            if (task.Status.IsPrimary && successor is not { IsReleased: true }
+                && order.Value.ReasonToWait([task]) is not null)
+            {
+                Withdraw(plan, successor);
+                continue;
+            }
+            if (successor is not null)
             {
                 if (released.Contains(task.Id))
                     StopFor(plan, progress, task, successor);
@@ -123,6 +132,20 @@ internal static class RollingUpdate
             else if (task.Status.State == TaskState.Ready)
                 plan.WakeAt(plan.Now + PredecessorPoll);
         }
+    }
+
+    /// <summary>An update also waits until the new standbys are ready, so that one of them can take over.</summary>
+    private static PrimaryLast OrderOf(
+        TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
+    {
+        var pending = leaving.Where(task => !task.Status.State.IsTerminal() && !HasFailedSuccessor(task));
+        if (leaving.Any(progress.IsOutdated))
+            pending = pending.Concat(plan.Wanted.Where(progress.IsMoving));
+        var slots = pending.Select(task => task.Place).ToHashSet();
+        return new(plan.State, standby => slots.Contains(standby.Place));
+
+        bool HasFailedSuccessor(ServiceTask task) => successors.TryGetValue(progress.SlotOf(task), out var next)
+            && (progress.FailureAt(next) is not null || Restarts.IsLast(plan.State, next));
     }
 
     private static void HandOver(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)

@@ -99,22 +99,25 @@ internal static class Scaling
 
     /// <summary>
     /// Slots that do not run go first, then those on the nodes with most copies, then the highest numbers:
-    /// what stays is spread best.
+    /// what stays is spread best. A primary goes last.
     /// </summary>
     private static IEnumerable<ServiceTask> Victims(Dictionary<int, ServiceTask[]> slots, int count)
     {
         var copies = new Dictionary<NodeId, int>();
         return slots
             .Select(slot => new { slot.Key, Tasks = slot.Value, Node = RunningOn(slot.Value) })
-            .OrderBy(slot => slot.Key)
+            .OrderByDescending(slot => HasPrimary(slot.Tasks)).ThenBy(slot => slot.Key)
             .Select(slot =>
                 new { slot.Key, slot.Tasks, Copy = slot.Node is { } node ? CountUp(copies, node) : int.MaxValue })
             .ToArray()
             .OrderByDescending(slot => slot.Copy)
+            .ThenBy(slot => HasPrimary(slot.Tasks))
             .ThenByDescending(slot => slot.Key)
             .Take(count)
             .SelectMany(slot => slot.Tasks);
     }
+
+    private static bool HasPrimary(ServiceTask[] slot) => Array.Exists(slot, task => task.Status.IsPrimary);
 
     private static NodeId? RunningOn(ServiceTask[] slot) =>
         slot.FirstOrDefault(task => task.Status.State == TaskState.Running && task.NodeId is not null)?.NodeId;

@@ -88,7 +88,7 @@ public static class Claim
                 yield return Use(attachment.Network, service.Id);
         foreach (var file in service.Spec.Template.AllSecrets().AddRange(service.Spec.Template.AllConfigs()))
             yield return $"{OnFile(file.Id)}{service.Id.Value}";
-        foreach (var claim in OfAddresses(service.VirtualAddresses))
+        foreach (var claim in OfAddresses(service.VirtualAddresses.AddRange(service.PrimaryAddresses)))
             yield return claim;
         foreach (var port in service.IngressPorts)
             yield return Port(port);

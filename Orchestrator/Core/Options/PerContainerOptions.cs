@@ -29,6 +29,7 @@ public static class PerContainerOptions
 
     /// <summary>The service's labels as they apply to an init container or sidecar.</summary>
     public static ImmutableSortedDictionary<string, string> LabelsOf(
-        ImmutableSortedDictionary<string, string> serviceLabels, PodContainer member) =>
-        serviceLabels.RemoveRange(serviceLabels.Keys.Where(Contains)).SetItems(member.Options);
+        ImmutableSortedDictionary<string, string> serviceLabels, PodContainer member) => serviceLabels
+        .RemoveRange(serviceLabels.Keys.Where(label => Contains(label) || ServiceOptions.Primary.Owns(label)))
+        .SetItems(member.Options);
 }

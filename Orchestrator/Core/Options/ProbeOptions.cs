@@ -3,12 +3,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The options of a readiness, liveness or startup probe: one target, and the timing.</summary>
+/// <summary>The options of a readiness, liveness, startup or role probe: one target, and the timing.</summary>
 public sealed class ProbeOptions
 {
     private const int MaxRetries = 1000;
     private const int FirstFormat = 8;
     private const int PodsFormat = 14;
+    private const int RoleFormat = 17;
 
     private static readonly TimeSpan MinPeriod = TimeSpan.FromMilliseconds(100);
 
@@ -25,6 +26,7 @@ public sealed class ProbeOptions
     /// <param name="kind">in help</param>
     internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
     {
+        var isRole = name == "primary";
         var format = name == "startup" ? PodsFormat : FirstFormat;
         Prefix = $"{LabelNames.Prefix}{name}.";
         Targets =
@@ -40,11 +42,11 @@ public sealed class ProbeOptions
                 $"Port and optional service of a gRPC {kind} probe, such as 9090 or 9090/orders"),
         ];
         var period = OptionTypes.Duration();
-        _interval = Declare("interval", period, "10s", format, $"Interval between {kind} probes");
+        _interval = Declare("interval", period, isRole ? "1s" : "10s", format, $"Interval between {kind} probes");
         _timeout = Declare("timeout", period, "5s", format, $"Timeout of each {kind} probe");
         _startPeriod = Declare("start-period", period, startPeriod, format,
             $"Time after a task starts during which {kind} probe failures are not counted");
-        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), "3", format,
+        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), isRole ? "1" : "3", format,
             $"Consecutive {kind} probe failures before the task is {onFailure}");
         _initialDelay = Declare("initial-delay", period, "0s", PodsFormat,
             $"Time after a task starts before its first {kind} probe");
@@ -53,6 +55,8 @@ public sealed class ProbeOptions
         _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false", PodsFormat,
             $"Follow redirects to the same host in an HTTP {kind} probe");
         All = [.. Targets, _interval, _timeout, _startPeriod, _retries, _initialDelay, _headers, _followsRedirects];
+        if (isRole)
+            All = All.Remove(_startPeriod); // a failure is no fault, so there is nothing to excuse
         if (name == "ready")
         {
             _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", PodsFormat,
@@ -66,14 +70,15 @@ public sealed class ProbeOptions
                 Flag = $"--{name}-{setting}",
                 Help = help,
                 ReplacesTasks = true,
-                RequiredFormat = since,
-                RequiredAbility = since == FirstFormat ? AgentAbilities.ProbesAndFencing : AgentAbilities.Pods,
+                RequiredFormat = isRole ? RoleFormat : since,
+                RequiredAbility = isRole ? AgentAbilities.RoleProbes : AbilityOf(since),
+                RequiredNetworkAbility = isRole ? AgentAbilities.RoleProbes : AgentAbilities.None,
                 Conflict = Conflict,
             };
     }
 
     public static ImmutableArray<ProbeOptions> Kinds =>
-        [ServiceOptions.Readiness, ServiceOptions.Liveness, ServiceOptions.Startup];
+        [ServiceOptions.Readiness, ServiceOptions.Liveness, ServiceOptions.Startup, ServiceOptions.Primary];
 
     public string Prefix { get; }
 
@@ -88,7 +93,8 @@ public sealed class ProbeOptions
     public ImmutableArray<ServiceOption> All { get; }
 
     public static bool IsProbeLabel(string label) => ServiceOptions.Readiness.Owns(label)
-        || ServiceOptions.Liveness.Owns(label) || ServiceOptions.Startup.Owns(label);
+        || ServiceOptions.Liveness.Owns(label) || ServiceOptions.Startup.Owns(label)
+        || ServiceOptions.Primary.Owns(label);
 
     /// <summary>A container with these options is not ready until a probe has succeeded.</summary>
     public static bool DelaysReadiness(IReadOnlyDictionary<string, string> labels) =>
@@ -117,8 +123,13 @@ public sealed class ProbeOptions
         return null;
     }
 
+    private static AgentAbilities AbilityOf(int format) =>
+        format == FirstFormat ? AgentAbilities.ProbesAndFencing : AgentAbilities.Pods;
+
     private string? Conflict(ServiceSpec spec)
     {
+        if (this == ServiceOptions.Primary && spec.Mode.IsJob)
+            return $"labels {Prefix}*: a role probe requires mode replicated or global";
         var labels = All.Select(option => option.Label).ToArray();
         if (spec.Labels.Keys.Where(Owns).Except(labels).FirstOrDefault() is { } unknown)
             return $"label {unknown}: unknown probe setting: expected one of "

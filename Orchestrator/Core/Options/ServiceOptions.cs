@@ -316,6 +316,9 @@ public static class ServiceOptions
     public static readonly ProbeOptions Startup =
         AddProbe(new("startup", "startup", onFailure: "replaced", startPeriod: "0s"));
 
+    public static readonly ProbeOptions Primary =
+        AddProbe(new("primary", "role", onFailure: "removed from primary.SERVICE", startPeriod: "0s"));
+
     // Options that are declared with their feature.
     static ServiceOptions()
     {
@@ -334,6 +337,7 @@ public static class ServiceOptions
         : Readiness.Owns(label) ? Readiness.Targets[0]
         : Liveness.Owns(label) ? Liveness.Targets[0]
         : Startup.Owns(label) ? Startup.Targets[0]
+        : Primary.Owns(label) ? Primary.Targets[0]
         : null;
 
     private static OptionType<string> Name(Func<string, bool> isValid, string expected) =>

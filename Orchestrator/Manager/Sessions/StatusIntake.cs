@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Serialization;
@@ -238,6 +239,7 @@ internal static class StatusDecision
                 changed[task.Key] = task with
                 {
                     Status = status,
+                    PromotionIndex = Primaries.PromotionIndexAfter(state, task, status),
                     Meta = task.Meta.Touched(now),
                     RunningSince = task.RunningSince
                         ?? (status.State == TaskState.Running && state.Level >= Formats.Lifecycle ? now : null),
@@ -269,6 +271,7 @@ internal static class StatusDecision
         Notice = level < Formats.Images ? "" : Limited(status.Notice),
         Suspension = level < Formats.DataSafety ? null : status.Suspension,
         IsRestarting = level >= Formats.DataSafety && status.IsRestarting,
+        IsPrimary = level >= Formats.DataSafety && status.IsPrimary,
         Restarts = level < Formats.DataSafety ? 0 : status.Restarts,
         ImageVolumes = level < Formats.DataSafety || status.ImageVolumes.IsEmpty
             ? []

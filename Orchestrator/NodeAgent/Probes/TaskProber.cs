@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Probes;
 
 /// <summary>What a probe says of a task from now on.</summary>
-/// <param name="Kind">readiness or liveness</param>
+/// <param name="Kind">readiness, liveness or role</param>
 /// <param name="Why">why the answer is no; empty for a yes</param>
 internal sealed record ProbeFinding(ProbeOptions Kind, string Why);
 
@@ -90,7 +90,26 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
                 found(new ProbeFinding(ServiceOptions.Readiness, ""));
         }
         await Task.WhenAll(new[] { ServiceOptions.Readiness, ServiceOptions.Liveness }
-            .Select(kind => kind.Read(labels) is { } probe ? AskAsync(kind, probe, subject, ct) : Task.CompletedTask));
+            .Select(kind => kind.Read(labels) is { } probe ? AskAsync(kind, probe, subject, ct) : Task.CompletedTask)
+            .Append(ServiceOptions.Primary.Read(labels) is { } role
+                ? FollowRoleAsync(role, subject, ct)
+                : Task.CompletedTask));
+    }
+
+    /// <summary>A probe that cannot be run counts as a failure: an unconfirmed primary must get no writes.</summary>
+    private async Task FollowRoleAsync(TaskProbe probe, Subject subject, CancellationToken ct)
+    {
+        await AwaitInitialDelayAsync(probe, subject, ct);
+        var course = new HealthCourse(probe.Times, DateTimeOffset.MinValue);
+        while (true)
+        {
+            var answer = await subject.Ask(probe);
+            var before = course.Health;
+            course = course.After(answer.IsYes == true, agent.Now);
+            if (course.Health != before)
+                found(new ProbeFinding(ServiceOptions.Primary, answer.Why));
+            await LongWait.DelayAsync(probe.Times.Interval, agent.Clock, ct);
+        }
     }
 
     /// <summary>It probes often, but counts only one failure per interval.</summary>

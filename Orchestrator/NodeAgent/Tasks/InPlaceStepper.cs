@@ -58,12 +58,13 @@ internal static class InPlaceStepper
     public static TaskRecord Restarted(TaskRecord task) => task with
     {
         RestartAt = null, Started = true, DrainingSince = null,
-        Unhealthy = false, IsReady = false, Unready = "", Lifeless = "",
+        Unhealthy = false, IsReady = false, Unready = "", Lifeless = "", IsPrimary = false,
     };
 
     private static TaskStatus Restarting(TaskRecord task, string error, DateTimeOffset now) => task.Status with
     {
         IsRestarting = true,
+        IsPrimary = false,
         Message = "waiting to start again",
         Error = error,
         Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,

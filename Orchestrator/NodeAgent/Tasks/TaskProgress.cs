@@ -43,13 +43,19 @@ public static class TaskProgress
     }
 
     /// <summary>While it is stopped for an answer, later ones do not count.</summary>
-    internal static TaskAndContainer Heard(TaskAndContainer view, ProbeFinding finding) =>
-        view.Task.Unhealthy ? view : view with
+    internal static TaskAndContainer Heard(TaskAndContainer view, ProbeFinding finding)
+    {
+        if (view.Task.Unhealthy)
+            return view;
+        if (finding.Kind == ServiceOptions.Primary)
+            return view with { Task = view.Task with { IsPrimary = finding.Why.Length == 0 } };
+        return view with
         {
             Task = finding.Kind == ServiceOptions.Readiness
                 ? view.Task with { IsReady = finding.Why.Length == 0, Unready = finding.Why }
                 : view.Task with { Lifeless = finding.Why },
         };
+    }
 
     /// <summary>Before a call is made: what must be known even when the daemon dies during it.</summary>
     public static TaskAndContainer Begin(TaskAndContainer view, Step.Call call) => call switch

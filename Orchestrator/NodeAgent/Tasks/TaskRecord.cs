@@ -69,6 +69,9 @@ public sealed record TaskRecord
     /// <summary>Consecutive short runs of the main container, which lengthen the delay of its restart.</summary>
     [Key(19)] public int ShortRuns { get; init; }
 
+    /// <summary>The current run of the main container passes its role probe.</summary>
+    [Key(20)] public bool IsPrimary { get; init; }
+
     public bool IsStarting => Status.CurrentState < TaskState.Running;
 
     public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;
@@ -187,6 +190,7 @@ public sealed record TaskRecord
             && Status.Message == known.Message
             && Status.Suspension == known.Suspension
             && Status.Restarts == known.Restarts
+            && Status.IsPrimary == known.IsPrimary
             && Status.ImageVolumes.SequenceEqual(known.ImageVolumes)
             && Status.Detected == known.Detected
             && Status.Container == known.Container

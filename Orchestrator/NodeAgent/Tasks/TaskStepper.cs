@@ -213,6 +213,7 @@ public static class TaskStepper
             },
             Suspension = known.Suspension,
             Restarts = known.Restarts,
+            IsPrimary = task.IsPrimary,
             ImageVolumes = UncoveredVolumes.Of(task, seen),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
             // Others send no new connections to one that runs with an error.
@@ -255,7 +256,7 @@ public static class TaskStepper
         if (task.Unhealthy || !LocalPorts.MayServe(task))
             return null;
         if (said.Error != why)
-            return new Step.Report(said with { Error = why, Timestamp = now });
+            return new Step.Report(said with { Error = why, IsPrimary = false, Timestamp = now });
         var end = said.Timestamp + RotationLimit;
         return now >= said.Timestamp && now < end ? new Step.Wait(end) : null;
     }

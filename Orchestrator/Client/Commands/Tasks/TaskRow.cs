@@ -30,6 +30,8 @@ internal static class TaskRows
         var format = run.Text("--format");
         var isTable = format is null or "" or "table";
         string[] shown = rows.Any(row => row.Task.Status.Containers is not null) ? [.. Shown, "Containers"] : Shown;
+        if (rows.Any(row => row.Task.Status.Primary is not null))
+            shown = [.. shown, "Role"];
         new ListView<TaskRow>(Columns(run.Now, run.IsOn("--no-trunc"), isTable), shown).Write(run.Out, rows, format);
         if (!isTable)
             return;
@@ -65,6 +67,7 @@ internal static class TaskRows
             "CONTAINER ID",
             row => ShownWords.Id(row.Task.Status.ContainerStatus?.ContainerId ?? "", inFull)),
         new("Containers", "CONTAINERS", row => string.Join(", ", (row.Task.Status.Containers ?? []).Select(Describe))),
+        new("Role", "ROLE", row => row.Task.Status.Primary == true ? "primary" : ""),
     ];
 
     /// <summary><c>log running (2 restarts)</c>, <c>migrate exited 0</c>.</summary>

@@ -85,7 +85,7 @@ internal sealed class RebalancingRun
     }
 
     public bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
-        && task.Status.State == TaskState.Running && !_moved.Contains(task.Key)
+        && task.Status is { State: TaskState.Running, IsPrimary: false } && !_moved.Contains(task.Key)
         && (_scope.WithGivenUp || task.StaysUntil is not { } until || until <= _now)
         && _state.Node(node)?.IsReady == true;
 

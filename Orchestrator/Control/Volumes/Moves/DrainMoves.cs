@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
@@ -38,7 +39,7 @@ internal static class DrainMoves
             return [];
         var group = Remaining(state, node).Where(copy => copy.Hold is null)
             .Select(copy => new MoveGroup(state, [copy], now))
-            .FirstOrDefault(one => one.Copies.All(copy => copy.Hold is null));
+            .FirstOrDefault(one => one.Copies.All(copy => copy.Hold is null) && !AwaitsStandbys(state, one));
         if (group is null)
             return [];
         var move = MoveRecords.RowOf(group, id, now) with { Drain = Draining.MoveRequestOf(node)! };
@@ -56,6 +57,17 @@ internal static class DrainMoves
             && !tried.Contains(other.Id) && MayRecover(other, TargetWaitLimit, now))
             ? []
             : Failure(move, reason ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
+    }
+
+    private static bool AwaitsStandbys(StateSnapshot state, MoveGroup group)
+    {
+        var users = UsersOf(group.Copies).ToArray();
+        var order = new PrimaryLast(state, standby => !users.Contains(standby) && standby.NodeId is { } id
+            && state.Node(id) is { IsDown: false } node && UsersOf(Remaining(state, node)).Contains(standby));
+        return order.ReasonToWait(users) is not null;
+
+        IEnumerable<ServiceTask> UsersOf(IEnumerable<Volume> copies) =>
+            copies.SelectMany(copy => VolumeHolds.UsersOf(state, copy));
     }
 
     private static IEnumerable<VolumeMove> FailuresOf(StateSnapshot state, Node node) =>

@@ -164,6 +164,9 @@ public sealed record RoutedService
 
     /// <summary>No task serves, but a planned successor is starting: new TCP connections wait for it.</summary>
     [Key(10)] public bool HoldsConnections { get; init; }
+
+    /// <summary>The task that <see cref="RoutedEndpoint.PrimaryAddress"/> leads to; null if there is none.</summary>
+    [Key(11)] public TaskId? Primary { get; init; }
 }
 
 /// <summary>A <see cref="ServiceNameRecord"/> as nodes resolve and balance it.</summary>
@@ -199,6 +202,9 @@ public sealed record RoutedEndpoint
     [Key(2)] public string Address6 { get; init; } = "";
 
     [Key(3)] public ImmutableArray<string> Aliases { get; init; } = [];
+
+    /// <summary>The virtual address of <c>primary.NAME</c>; null without a role probe.</summary>
+    [Key(4)] public NetworkAddress? PrimaryAddress { get; init; }
 }
 
 /// <summary>A task, or a container that joined a network, as others reach it.</summary>

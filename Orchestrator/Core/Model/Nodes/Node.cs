@@ -197,6 +197,9 @@ public enum AgentAbilities
 
     /// <summary>It enforces the downtime limit of a backup, and records the identity of volume copies.</summary>
     DataSafety = 16777216,
+
+    /// <summary>It runs role probes, and resolves and routes <c>primary.SERVICE</c>.</summary>
+    RoleProbes = 33554432,
 }
 
 public enum NodeState

@@ -43,6 +43,10 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>Null for services that are no jobs.</summary>
     [Key(11)] public JobStatus? Job { get; init; }
 
+    /// <summary>The virtual addresses of <c>primary.NAME</c>, one for each network; empty without a role probe.
+    /// </summary>
+    [Key(12)] public ImmutableArray<NetworkAddress> PrimaryAddresses { get; init; } = [];
+
     public string Key => Id.Value;
 
     public string Namespace => Spec.Namespace;

@@ -82,6 +82,12 @@ public sealed record ServiceTask : IStoreObject
         init => _startsAfter = value?.Value;
     }
 
+    /// <summary>The state's index when <see cref="TaskStatus.IsPrimary"/> became true; 0 while it is false.</summary>
+    [Key(19)] public ulong PromotionIndex { get; init; }
+
+    /// <summary>A dump is being loaded into its new volume, so it has no traffic, DNS names or host ports.</summary>
+    [Key(20)] public bool IsIsolated { get; init; }
+
     public string Key => Id.Value;
 
     public string? UniqueName => null;
@@ -149,6 +155,9 @@ public sealed record TaskStatus
 
     /// <summary>From a suspension, or an exit before a restart in place, until the task is ready again.</summary>
     [Key(12)] public bool IsRestarting { get; init; }
+
+    /// <summary>The task passes its role probe. Several tasks may, and the report of a lost node is outdated.</summary>
+    [Key(13)] public bool IsPrimary { get; init; }
 
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
     public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;

@@ -19,7 +19,7 @@ public enum ProbeWay
     Grpc = 4,
 }
 
-/// <summary>A readiness, liveness or startup probe.</summary>
+/// <summary>A readiness, liveness, startup or role probe.</summary>
 /// <param name="Target">
 /// the shell command, a URL with the host <c>localhost</c>, a port, a JSON array, or <c>PORT[/SERVICE]</c>
 /// </param>

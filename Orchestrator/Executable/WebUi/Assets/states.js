@@ -37,6 +37,8 @@ export function lastFailures(tasks) {
     return [...newest].map(([place, task]) => ({ task, isOpen: !alive.has(place) }));
 }
 
+export const roleOf = task => (task.Primary ? 'primary' : '');
+
 /** What a task says of itself. */
 export const reasonOf = task => task.Error || task.Message || '';
 

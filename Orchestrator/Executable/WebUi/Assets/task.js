@@ -7,7 +7,7 @@ import { containerTable, membersOf } from './pod.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
 import { can, now as clock, read } from './server.js';
-import { isOver, kindOf, reasonOf } from './states.js';
+import { isOver, kindOf, reasonOf, roleOf } from './states.js';
 import { TaskTerminal } from './terminal.js';
 import { needsUsage, usage } from './usage.js';
 import { h } from './view.js';
@@ -78,6 +78,7 @@ export function taskView([id]) {
                 { class: 'columns' },
                 facts([
                     ['Desired state', task.Desired],
+                    ['Role', roleOf(task)],
                     [
                         'Exit code',
                         isOver(task) && task.ExitCode !== undefined && task.NodeID ? String(task.ExitCode) : '',

@@ -2,7 +2,7 @@
 import { ageOf, cluster } from './cluster.js';
 import { nodeLink, sign, table } from './controls.js';
 import { link } from './route.js';
-import { isOver, kindOf, reasonOf } from './states.js';
+import { isOver, kindOf, reasonOf, roleOf } from './states.js';
 import { h } from './view.js';
 import { byName, fullMoment, lasting } from './words.js';
 
@@ -17,6 +17,7 @@ export function taskTable(tasks, growth, other) {
         [
             { title: 'Task', cell: task => link(['tasks', task.ID], { class: 'name' }, task.Name) },
             { title: 'State', cell: task => sign(kindOf(task), task.State) },
+            ...(rows.some(task => task.Primary !== undefined) ? [{ title: 'Role', cell: roleOf }] : []),
             {
                 title: 'Time in state',
                 cell: task => h('span', { title: fullMoment(task.Since) }, lasting(ageOf(task))),

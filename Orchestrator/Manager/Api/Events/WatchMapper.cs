@@ -1,5 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Services;
@@ -34,13 +35,16 @@ internal static class WatchMapper
             .Concat(tasks.Select(task => task.ServiceId))
             .Concat(Found(keys, Table.Tasks, before.Tasks.GetValueOrDefault).Select(task => task.ServiceId))
             .Concat(changed.SelectMany(node => state.TasksOn(node.Id).Values).Select(task => task.ServiceId))
-            .Distinct().Select(state.Service).OfType<Service>();
+            .Distinct().Select(state.Service).OfType<Service>().ToArray();
+        // Another task's promotion, or the loss of its node, ends a task's role without changing the task.
+        var primaries = services.Where(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null)
+            .SelectMany(service => state.TasksOf(service.Id).Values).Where(task => task.Status.IsPrimary);
         return new WatchDto
         {
             Index = state.Index,
             Nodes = Wire.ListOrNull([.. allNodes ? state.Nodes.Values : changed], nodes.Write),
             Services = Wire.ListOrNull([.. services], service => Service(state, service, now)),
-            Tasks = Wire.ListOrNull([.. Rows(state, tasks)], row => row),
+            Tasks = Wire.ListOrNull([.. Rows(state, tasks.UnionBy(primaries, task => task.Id))], row => row),
             Reserved = Wire.ListOrNull(
                 [.. state.Nodes.Values.Where(node => state.UsageOf(node.Id) != before.UsageOf(node.Id))],
                 node => Reserved(state, node.Id)),
@@ -95,6 +99,7 @@ internal static class WatchMapper
             Error = Wire.OrNull(mapper.Problem(task)),
             ExitCode = task.Status.Container?.ExitCode,
             Revision = task.Revision,
+            Primary = mapper.IsPrimary(task),
         });
     }
 

@@ -1,11 +1,13 @@
 using System.Globalization;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Pods;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Services;
@@ -20,6 +22,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private readonly Dictionary<NetworkId, StoredNetworkDto> _networks = [];
     private readonly Dictionary<ServiceId, ILookup<TaskId, ServiceTask>> _successors = [];
     private readonly Dictionary<ServiceId, WriterGate> _writers = [];
+    private readonly Dictionary<ServiceId, TaskId?> _primaries = [];
     private readonly BlockedStops _blocked = new(state);
 
     public TaskDto Write(ServiceTask task) => new()
@@ -70,6 +73,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         Notice = Wire.OrNull(Notice(task, blocked)),
         Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. UnsavedData.WarningsOf(state, task)],
         StopBlockedBy = blocked,
+        Primary = IsPrimary(task),
         ContainerStatus = task.Status.Container is { } container
             ? new() { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode ?? 0 }
             : null,
@@ -93,9 +97,21 @@ internal sealed class TaskMapper(StateSnapshot state)
             ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
     }
 
+    /// <returns>null if the task has no role probe</returns>
+    public bool? IsPrimary(ServiceTask task)
+    {
+        if (!task.Status.IsPrimary)
+            return ServiceOptions.Primary.Read(state.SpecOf(task).Labels) is null ? null : false;
+        if (!_primaries.TryGetValue(task.ServiceId, out var primary))
+            _primaries[task.ServiceId] = primary = Primaries.Of(state, task.ServiceId)?.Id;
+        return primary == task.Id;
+    }
+
     private string Notice(ServiceTask task, string? blocked)
     {
         var notice = blocked is null ? task.Status.Notice : $"not stopped yet, because {blocked}";
+        if (blocked is null && Primaries.Passes(state, task) && IsPrimary(task) == false)
+            notice = "also passes the role probe, but only one task is the primary";
         if (task.Status.ImageVolumes.IsEmpty)
             return notice;
         return string.Join("; ", UnsavedData.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));

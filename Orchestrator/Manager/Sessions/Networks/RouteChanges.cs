@@ -1,5 +1,6 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -71,6 +72,7 @@ internal sealed class RouteChanges
     {
         _nodes.Add(node.Key);
         if (IsReached(node.Before) == IsReached(node.After) && node.Before?.Number == node.After?.Number
+            && Primaries.MayHostPrimary(node.Before) == Primaries.MayHostPrimary(node.After)
             && MayCarryTraffic(node.Before) == MayCarryTraffic(node.After))
             return;
         foreach (var task in _before.TasksOn(new(node.Key)).Values.Concat(_after.TasksOn(new(node.Key)).Values))
@@ -89,6 +91,8 @@ internal sealed class RouteChanges
             && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
             && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
             && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
+            && before.IsIsolated == after.IsIsolated
+            && !Primaries.Differ(before, after)
             && !PlannedOutages.Differ(before, after)
             && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
             && before.Status.Detected == after.Status.Detected

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -50,7 +51,7 @@ internal sealed record ServiceRoutes
         {
             if (RowOf(state, task, service, isLastResort) is not { } row)
                 continue;
-            tasks.Add(SlotPorts.Restrict(row, service));
+            tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
             isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
                 || (service is null && GatewayOptions.Domains.IsSet(state.SpecOf(task)));
@@ -135,7 +136,8 @@ internal sealed record ServiceRoutes
         !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
             && task.NodeId is { } id && state.Node(id) is { } node
         && (RouteChanges.IsReached(node) || (RouteChanges.MayCarryTraffic(node)
-            && ((isLastResort && Serves(task)) || (IsWanted(task) && HasData(state, task, node)))))
+            && ((isLastResort && Serves(task)) || task.Status.IsPrimary
+                || (IsWanted(task) && HasData(state, task, node)))))
             ? new RoutedTask
             {
                 Id = task.Id,
@@ -160,6 +162,12 @@ internal sealed record ServiceRoutes
                     : OtherPorts(WorkloadPorts.Of(state, task, service), service.IngressPorts),
             }
             : null;
+
+    /// <summary>It keeps its routes, for its own connections. No name that a client knows leads to it.</summary>
+    private static RoutedTask Isolated(RoutedTask row) => row with
+    {
+        Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsWanted = false, IsTakingOver = false,
+    };
 
     /// <summary>Other replicas are no substitute for such a task: its peers need its name and its route.</summary>
     private static bool HasData(StateSnapshot state, ServiceTask task, Node node) =>
@@ -202,7 +210,7 @@ internal sealed record ServiceRoutes
 
     /// <summary>New connections may go to it.</summary>
     public static bool Serves(ServiceTask task) => task.Status.Serves && task.Desired <= TaskState.Complete
-        && (task.Suspension is null || Suspensions.HasResumed(task));
+        && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
     /// <summary>
     /// Its node may resume the task while no manager can update the routes. It therefore keeps the traffic that no
@@ -235,6 +243,7 @@ internal sealed record ServiceRoutes
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
             Http = HttpServices.Of(state, service),
             Policy = NetworkPolicies.Of(state, service),
+            Primary = service.PrimaryAddresses.IsEmpty ? null : Primaries.Of(state, service.Id)?.Id,
         };
     }
 
@@ -248,6 +257,7 @@ internal sealed record ServiceRoutes
             Address = address?.Address ?? "",
             Address6 = address?.Address6 ?? "",
             Aliases = attachment?.Aliases ?? [],
+            PrimaryAddress = service.PrimaryAddresses.FirstOrDefault(known => known.Network == network.Id),
         };
     }
 

@@ -128,6 +128,8 @@ internal static class DnsTables
                     if (isIdle)
                         idle.Add((name, virtualIp));
                     Add($"tasks.{name}", Named(own, network));
+                    if (endpoint.PrimaryAddress is { } primary)
+                        Add($"primary.{name}", Named([primary], network, isVirtual: true) with { IsService = true });
                 }
             }
 

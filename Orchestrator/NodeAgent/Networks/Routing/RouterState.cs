@@ -47,6 +47,8 @@ internal sealed record RouterState(
             foreach (var port in service.Ports.Where(port => port.Published > 0))
                 state.AddPublished(service, port, serving[service.Id], view.Self);
         }
+        foreach (var route in PrimaryRoutes.Of(view).Where(route => carried.ContainsKey(route.Network)))
+            state.AddPrimary(route);
         state.AddHolds(view);
         if (!view.Names.IsEmpty)
             state.AddNames(view, carried, mesh ?? MeshDiversion.None);
@@ -169,6 +171,13 @@ internal sealed record RouterState(
             foreach (var chain in addresses.OfType<IPAddress>().Select(VirtualChain).Where(Chains.ContainsKey))
                 Chains[chain] = $"{Chains[chain].TrimEnd()}\n{own}meta l4proto tcp drop".TrimStart();
         }
+    }
+
+    private void AddPrimary(PrimaryRoute route)
+    {
+        var chain = VirtualChain(route.Address);
+        Chains[chain] = route.Target is null ? "" : Dnat("", Protocol(route.Address), $"{route.Target}");
+        Elements.Add(new RuleElement($"inet sn vip{Family(route.Address)}", $"{route.Address}", $"goto {chain}"));
     }
 
     private static string VirtualChain(IPAddress address) => $"vip_{address}".Replace(':', '-');

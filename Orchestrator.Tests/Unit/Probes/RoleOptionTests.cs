@@ -1,0 +1,34 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Tests.Unit.Probes;
+
+public sealed class RoleOptionTests
+{
+    [TestCase("Replicated", AgentAbilities.RoleProbes, 201, "ID")]
+    [TestCase("Replicated", AgentAbilities.Pods, 503, "runs an older version")]
+    [TestCase("ReplicatedJob", AgentAbilities.RoleProbes, 400, "requires mode replicated or global")]
+    public async Task The_probe_is_refused_for_jobs_and_beside_older_nodes(
+        string mode, AgentAbilities abilities, int status, string text)
+    {
+        await using var host = await ApiHost.StartManagerAsync();
+        var node = host.State.Node(FakeNode.Id)!;
+        await host.ApplyAsync(Change.Update(node with
+        {
+            Description = node.Description with { Networking = new NodeNetworking(), Abilities = abilities },
+        }));
+        var answer = await host.PostAsync("/services/create", $$"""
+            { "Name": "db", "Labels": { "swarmnet.primary.tcp": "80" }, "Mode": { "{{mode}}": {} },
+              "TaskTemplate": { "ContainerSpec": { "Image": "i" } } }
+            """);
+        Assert.That(answer.Status, Is.EqualTo(status), answer.Body);
+        Assert.That(answer.Body, Does.Contain(text));
+    }
+
+    [Test]
+    public void A_sidecar_does_not_inherit_the_probe()
+    {
+        var sidecar = new PodContainer { Name = "proxy", Container = new() { Image = "i" } };
+        Assert.That(PerContainerOptions.LabelsOf(StringMap.Empty.Add("swarmnet.primary.tcp", "80"), sidecar), Is.Empty);
+    }
+}

@@ -1,0 +1,31 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Sessions;
+
+namespace Orchestrator.Tests.Unit.Probes;
+
+/// <summary>Role probes on a <see cref="ControlPlane"/>.</summary>
+internal static class Roles
+{
+    public static ServiceSpec Probed(ServiceSpec spec) =>
+        spec with { Labels = spec.Labels.Add("swarmnet.primary.http", ":8008/primary") };
+
+    public static void EnableRoles(this ControlPlane plane)
+    {
+        plane.Propose(new Transaction { Format = Formats.DataSafety });
+        foreach (var name in plane.State.Nodes.Keys)
+            plane.ChangeNode(name, node => node with
+            {
+                Description = node.Description with
+                {
+                    Abilities = node.Description.Abilities | AgentAbilities.RoleProbes | AgentAbilities.Pods,
+                },
+            });
+    }
+
+    public static void ReportRole(this ControlPlane plane, ServiceTask task, bool isPrimary = true)
+    {
+        var status = plane.State.Task(task.Id)!.Status with { IsPrimary = isPrimary };
+        var report = new ReportedStatus(task.NodeId!.Value, new() { TaskId = task.Id, Status = status });
+        plane.Apply([.. StatusDecision.Decide(plane.State, [report], plane.Now)]);
+    }
+}

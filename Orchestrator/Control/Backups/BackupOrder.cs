@@ -1,0 +1,36 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Keeps a backup that would stop a primary in the queue until the standbys are saved. Pure.</summary>
+internal static class BackupOrder
+{
+    /// <summary>Runs that were queued later than this do not count, or a frequent schedule would starve the primary.
+    /// </summary>
+    private static readonly TimeSpan SameRound = TimeSpan.FromSeconds(30);
+
+    /// <param name="group">queued runs that start together</param>
+    /// <returns>null if they may start</returns>
+    public static string? ReasonToWait(StateSnapshot state, BackupRun[] group)
+    {
+        var pending = new Lazy<HashSet<TaskId>>(() => [.. state.All(StoredKinds.BackupRuns).Values
+            .Where(run => !run.IsOver && run.Meta.CreatedAt <= group[0].Meta.CreatedAt + SameRound)
+            .Select(run => StoppedBy(state, run))
+            // A run that stops a primary too may itself be waiting.
+            .Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))
+            .SelectMany(tasks => tasks, (_, task) => task.Id)]);
+        var stopped = group.SelectMany(run => StoppedBy(state, run)).ToArray();
+        return new PrimaryLast(state, standby => !stopped.Contains(standby) && pending.Value.Contains(standby.Id))
+            .ReasonToWait(stopped);
+    }
+
+    private static ServiceTask[] StoppedBy(StateSnapshot state, BackupRun run)
+    {
+        if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop)
+            return [];
+        var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
+        return [.. copies.SelectMany(copy => VolumeHolds.UsersOf(state, copy))];
+    }
+}

@@ -1,0 +1,47 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>Finds the primary of a service from the reported results of its role probe. Pure.</summary>
+internal static class Primaries
+{
+    /// <summary>
+    /// Of several tasks that pass, the one that was promoted last: a partitioned primary still passes after a failover.
+    /// A task that is on a down node, has not become ready yet or is to stop counts only if no other passes.
+    /// </summary>
+    /// <returns>null if no task passes</returns>
+    public static ServiceTask? Of(StateSnapshot state, ServiceId service) => state.TasksOf(service).Values
+        .Where(task => Passes(state, task))
+        .MaxBy(task => (RankOf(state, task), task.PromotionIndex));
+
+    public static bool Passes(StateSnapshot state, ServiceTask task) =>
+        task is { Status: { IsPrimary: true, State: TaskState.Starting or TaskState.Running }, NodeId: { } node }
+        && !task.IsIsolated && MayHostPrimary(state.Node(node));
+
+    /// <summary>
+    /// A down node counts while its host responds, because a database does not fail over for a stopped daemon. A
+    /// downgraded agent would never report a demotion.
+    /// </summary>
+    public static bool MayHostPrimary(Node? node) =>
+        node is ({ IsDown: false } or { Status: { IsDataPathDown: false, HasLeft: false } })
+        && node.Description.Abilities.HasFlag(AgentAbilities.RoleProbes);
+
+    /// <summary>Unlike the clocks of nodes and leaders, the index orders all promotions.</summary>
+    public static ulong PromotionIndexAfter(StateSnapshot state, ServiceTask task, TaskStatus reported)
+    {
+        if (!reported.IsPrimary)
+            return 0;
+        return task.Status.IsPrimary ? task.PromotionIndex : state.Index;
+    }
+
+    /// <summary>Whether this change of a task may change the result of <see cref="Of"/>.</summary>
+    public static bool Differ(ServiceTask before, ServiceTask after) =>
+        before.Status.IsPrimary || after.Status.IsPrimary;
+
+    private static int RankOf(StateSnapshot state, ServiceTask task)
+    {
+        if (state.Node(task.NodeId!.Value)!.IsDown)
+            return 0;
+        return task is { Desired: <= TaskState.Running, Status.CurrentState: TaskState.Running } ? 2 : 1;
+    }
+}

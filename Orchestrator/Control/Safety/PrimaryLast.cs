@@ -1,0 +1,30 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>
+/// Orders an operation that stops the members of a service one by one. The primary waits for the standbys, so the role
+/// moves only once. Pure; one instance for each decision.
+/// </summary>
+/// <param name="isPending">whether the operation has yet to finish with this standby</param>
+internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> isPending)
+{
+    private readonly Dictionary<ServiceId, string?> _reasons = [];
+
+    /// <summary>A primary that is not ready does not wait: it may use the budget that the standbys need.</summary>
+    /// <param name="tasks">stopped together</param>
+    /// <returns>null if they may stop now</returns>
+    public string? ReasonToWait(IEnumerable<ServiceTask> tasks) => tasks
+        .Where(task => task.Status.Serves && Primaries.Passes(state, task))
+        .Select(task => ReasonOf(task.ServiceId)).FirstOrDefault(reason => reason is not null);
+
+    private string? ReasonOf(ServiceId service)
+    {
+        if (_reasons.TryGetValue(service, out var known))
+            return known;
+        var members = state.TasksOf(service).Values.Where(task => task.Desired <= TaskState.Running).ToArray();
+        var primaries = members.Where(task => Primaries.Passes(state, task)).Select(task => task.Place).ToHashSet();
+        var standby = Array.Find(members, task => !primaries.Contains(task.Place) && isPending(task));
+        return _reasons[service] = standby is null ? null : $"the primary stops after {state.NameOf(standby)}";
+    }
+}

@@ -1,0 +1,43 @@
+using System.Net;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>A virtual address of <c>primary.SERVICE</c>.</summary>
+/// <param name="Target">the primary's address; null while there is none</param>
+internal sealed record PrimaryRoute(NetworkId Network, IPAddress Address, IPAddress? Target);
+
+/// <summary>Where the virtual addresses of primaries lead. Pure.</summary>
+internal static class PrimaryRoutes
+{
+    internal static IEnumerable<PrimaryRoute> Of(NetworkView view)
+    {
+        foreach (var service in view.Services.Values)
+            foreach (var endpoint in service.Endpoints)
+            {
+                if (endpoint.PrimaryAddress is not { } own)
+                    continue;
+                var target = view.Tasks.GetValueOrDefault(service.Primary?.Value ?? "")?.Addresses
+                    .FirstOrDefault(address => address.Network == own.Network);
+                if (Parse(own.Address) is { } address4)
+                    yield return new(own.Network, address4, Parse(target?.Address));
+                if (Parse(own.Address6) is { } address6)
+                    yield return new(own.Network, address6, Parse(target?.Address6));
+            }
+    }
+
+    /// <summary>
+    /// The new primaries by virtual address: connections that lead elsewhere must be reset. An address without a
+    /// primary is left out, so that one failed probe or a short stall resets nothing.
+    /// </summary>
+    /// <param name="before">null if it is unknown</param>
+    internal static Dictionary<IPAddress, IPAddress> Moved(NetworkView? before, NetworkView view)
+    {
+        var moved = new Dictionary<IPAddress, IPAddress>();
+        foreach (var route in Of(view).Except(Of(before ?? NetworkView.Empty)))
+            if (route.Target is not null)
+                moved[route.Address] = route.Target;
+        return moved;
+    }
+
+    private static IPAddress? Parse(string? text) => IPAddress.TryParse(text, out var address) ? address : null;
+}
