@@ -56,7 +56,7 @@ public sealed record Service : IStoreObject, INamespaced
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>One state of a service's spec, stored once and never changed. Tasks and history point to it.</summary>
+/// <summary>One state of a service's spec, stored once. Tasks and history point to it.</summary>
 [MessagePackObject]
 public sealed record ServiceRevision : IStoreObject
 {
@@ -70,6 +70,9 @@ public sealed record ServiceRevision : IStoreObject
 
     /// <summary>The author: a user's name, or <c>hook ID</c>. Empty in a cluster without users.</summary>
     [Key(4)] public string MadeBy { get; init; } = "";
+
+    /// <summary>Some nodes that ran the service before it was scaled to zero. No other field ever changes.</summary>
+    [Key(5)] public ImmutableArray<NodeId> FormerNodes { get; init; } = [];
 
     public string Key => KeyOf(ServiceId, Number);
 
