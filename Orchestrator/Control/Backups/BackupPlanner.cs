@@ -78,6 +78,8 @@ internal static class BackupPlanner
             return run.Phase == BackupPhase.Saving ? next.EndSaving() : [];
         // Forming a group is the expensive part, and most queued runs wait.
         var group = Obstacle(run, started) is null ? RunGroups.Form(state, run, now) : members;
+        if (BackupOrder.ReasonToWait(state, group) is { } standby)
+            return next.Wait(standby);
         return group.Select(member => Obstacle(member, started)).FirstOrDefault(text => text is not null) is { } reason
             ? next.Wait(reason)
             : next.Admit(group);

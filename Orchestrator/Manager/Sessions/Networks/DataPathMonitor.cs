@@ -25,8 +25,8 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
         if (state.Level < Formats.Volumes)
             return;
         var down = state.Nodes.Values.Where(node => node is { IsDown: true, Number: not 0, Status.HasLeft: false }
-            && state.TasksOn(node.Id).Values.Any(
-                task => !task.Addresses.IsEmpty && ServiceRoutes.IsWanted(task) && task.Status.State.HoldsResources()))
+            && state.TasksOn(node.Id).Values.Any(task => !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
+                && (ServiceRoutes.IsWanted(task) || task.Status.IsPrimary)))
             .ToArray();
         if (down.Length == 0)
             return;
