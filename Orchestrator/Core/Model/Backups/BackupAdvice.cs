@@ -1,3 +1,5 @@
+using Orchestrator.Core.Primitives;
+
 namespace Orchestrator.Core.Model;
 
 /// <summary>The warnings of every stack command that leaves snapshots without a policy.</summary>
