@@ -32,6 +32,24 @@ public sealed class CliReferenceTests
         Assert.That(ungrouped.Select(option => option.Name), Is.Empty);
     }
 
+    [TestCase("", "stack deploy")]
+    [TestCase("service create", "--domain")]
+    [TestCase("service update", "--image")]
+    [TestCase("volume backup", "--schedule")]
+    [TestCase("init", "--advertise-addr")]
+    [TestCase("daemon", "--runtime")]
+    public async Task Long_help_leads_with_everyday_use(string path, string expected)
+    {
+        var help = await CliRun.RunAsync(
+            context => context, $"{path} --help".Trim().Split(' '), [DaemonCommand.Create()], default);
+        var firstList = help.Out.Split("\n\n").First(block => Regex.IsMatch(block, "^.*([Oo]ptions|commands):"));
+        Assert.That(firstList, Does.StartWith("Everyday").And.Contain($" {expected} "));
+    }
+
+    [Test]
+    public void Every_everyday_command_exists() =>
+        Assert.That(EverydayHelp.Commands.Where(path => Find(path).Entry.Build is null), Is.Empty);
+
     [Test]
     public void Every_top_level_command_has_a_topic() => Assert.That(
         Catalog.Root.Children.Where(entry => entry is { Hidden: false, Topic: null }).Select(entry => entry.Name), Is.Empty);

@@ -17,6 +17,8 @@ internal static class HelpWriter
         WriteUsage(output, UsageOf(command, path), aliases);
         WriteRows(output, "Commands:", command.Subcommands.Where(sub => !sub.Hidden)
             .Select(sub => new KeyValuePair<string, string>(sub.Name, sub.Description ?? "")));
+        WriteRows(output, "Everyday options:", EverydayHelp.FlagsOf(path)
+            .Select(name => Describe(command.Options.Single(option => option.Name == name))));
         foreach (var section in SectionsOf(command))
             WriteRows(output, $"{section.Key.Title()}:", section.Select(Describe));
         return ExitCode.Ok;
@@ -29,9 +31,12 @@ internal static class HelpWriter
         output.WriteLine(entry.Summary);
         if (found.Depth == 0)
             WriteExamples(
-                output, ["swarmnet init", "swarmnet service create --name web --replicas 3 nginx",
-                    "swarmnet service ps web"]);
+                output, ["swarmnet machine add root@host1 root@host2", "swarmnet stack deploy -c compose.yaml shop",
+                    "swarmnet service create --name web --replicas 3 nginx"]);
         WriteUsage(output, $"{path} COMMAND", found.Aliases);
+        if (found.Depth == 0)
+            WriteRows(output, "Everyday commands:", EverydayHelp.Commands
+                .Select(name => KeyValuePair.Create(name, CommandFinder.Find(entry, name.Split(' ')).Entry.Summary)));
         foreach (var topic in TopicsOf(found, hosts))
             WriteRows(output, $"{topic.Key}:", topic.Select(child => KeyValuePair.Create(child.Name, child.Summary)));
         if (found.Depth == 0)
