@@ -108,14 +108,24 @@ public static class Formats
     internal static int OfVolume(Volume volume) => volume switch
     {
         { Hold: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => DataSafety,
+        { Hold.IsLoading: true } => DataSafety,
         { Hold: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Pods,
         _ => Volumes,
     };
 
     internal static int OfPlacement(PlacementRecord row) => row.Home is null ? Volumes : DataSafety;
 
+    internal static int OfBackupPolicy(BackupPolicy policy) => policy switch
+    {
+        { Stack.Length: > 0 } or { IsAdopted: true } => DataSafety,
+        { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => DataSafety,
+        _ => Pods,
+    };
+
     internal static int OfBackupRun(BackupRun run) => run switch
     {
+        { Member: not null } or { LoadsNewCopy: true } => DataSafety,
+        { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => DataSafety,
         { Group.Length: > 0 } or { AcceptsData: true } or { IsAlone: true } => DataSafety,
         { ForbiddenVolumes.IsEmpty: false } or { IsOnNetworkStorage: true } => DataSafety,
         _ => Pods,
@@ -132,18 +142,24 @@ public static class Formats
 
     internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
     {
+        { PrimaryAddresses.IsEmpty: false } => DataSafety,
         { UpdateStatus: { From: not null } or { Slots: not 0 } } or { Job: not null } => Lifecycle,
         { PreviousRegistryAuth.Length: > 0 } => Images,
         { VirtualAddresses.IsEmpty: false } or { IngressPorts.IsEmpty: false } => Networks,
         _ => Lowest,
     });
 
-    internal static int OfRevision(ServiceRevision revision) =>
-        Math.Max(OfSpec(revision.Spec), revision.MadeBy.Length > 0 ? Hooks : Lowest);
+    internal static int OfRevision(ServiceRevision revision) => Math.Max(OfSpec(revision.Spec), revision switch
+    {
+        { FormerNodes.IsEmpty: false } => DataSafety,
+        { MadeBy.Length: > 0 } => Hooks,
+        _ => Lowest,
+    });
 
     internal static int OfTask(ServiceTask task) => task switch
     {
-        { StartsAfter: not null } => DataSafety,
+        { StartsAfter: not null } or { IsIsolated: true } => DataSafety,
+        { Status.IsPrimary: true } or { PromotionIndex: > 0 } => DataSafety,
         { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,
         { Status: { ImageVolumes.IsEmpty: false } or { IsRestarting: true } } => DataSafety,
         { Nomination: not null } => Usage,
