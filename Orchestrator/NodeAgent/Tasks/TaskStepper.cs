@@ -421,7 +421,7 @@ public abstract record ContainerFinding
         Seen { Container: var known } => listed is null
             || known.State != listed.State
             || known.Health != listed.Health
-            || known.Pid != listed.Pid,
+            || (listed.Pid != 0 && known.Pid != listed.Pid), // an engine lists no process ids
         None => listed is not null,
         _ => false, // the task looks by itself
     };
