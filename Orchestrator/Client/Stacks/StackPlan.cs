@@ -17,6 +17,8 @@ public sealed record StackPlan
 
     public ImmutableArray<PlannedServiceName> ServiceNames { get; init; } = [];
 
+    public ImmutableArray<PlannedBackup> Backups { get; init; } = [];
+
     public bool IsFromManifests { get; init; }
 
     /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
@@ -61,6 +63,9 @@ public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, Comp
 }
 
 public sealed record PlannedServiceName(ServiceNameSpecDto Spec, ComposePlace Place);
+
+/// <param name="Origin">the Kubernetes object that declares the policy; empty in a Compose file</param>
+public sealed record PlannedBackup(BackupPolicyDto Policy, ComposePlace Place, string Origin = "");
 
 /// <summary>A secret or a config.</summary>
 /// <param name="Request">null: others made it, and it must be there</param>

@@ -55,6 +55,8 @@ public static class StackPlanner
             // Before the networks: a name may be the only user of one.
             ServiceNames = StackServiceNames.Plan(root, stack, planned),
             Networks = stack.Networks.Used,
+            // Before the secrets: a policy may be the only user of one.
+            Backups = stack.Volumes.PlanBackups(stack, input.Name),
             Secrets = stack.Secrets.Wanted,
             Configs = stack.Configs.Wanted,
             LocalFolders = [.. stack.LocalFolders],

@@ -23,7 +23,7 @@ internal sealed class BackupCatalog(StateSnapshot state)
 
     /// <summary>The arguments that select it in a suggested command.</summary>
     public static string Arguments(string space, string volume) =>
-        volume.Length == 0 ? "--cluster" : volume + Namespaces.Flag(space);
+        volume.Length == 0 ? "--cluster" : ShellWords.Quote(volume) + Namespaces.Flag(space);
 
     public static Volume[] ActiveCopies(StateSnapshot state, string space, string volume) =>
     [
@@ -37,13 +37,22 @@ internal sealed class BackupCatalog(StateSnapshot state)
         ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{space}/").Select(row => row.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
 
-    /// <summary>Plain names of the existing volumes that it applies to; one empty name for the cluster state.</summary>
-    public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster ? [""] : state.Volumes
-        .StartingWith(EngineNames.Of(policy.Namespace, policy.Volume.Split(BackupPolicy.SlotTemplate)[0]))
-        .Select(row => row.Value)
-        .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == policy.Namespace)
-        .Select(copy => copy.PlainName).Distinct()
-        .Where(name => policy.Covers(name) && PolicyOf(policy.Namespace, name)?.Key == policy.Key);
+    /// <summary>The existing active copies whose names match a plain name or a slot template.</summary>
+    public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string space, string pattern) => state.Volumes
+        .StartingWith(EngineNames.Of(space, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(row => row.Value)
+        .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == space
+            && BackupPolicy.Matches(pattern, copy.PlainName));
+
+    /// <summary>The name of the volume's runs and snapshots: its own, or that of its replicas' template.</summary>
+    public string SavedAs(string space, string volume) =>
+        PolicyOf(space, volume) is { Settings.DumpsOneMember: true } policy ? policy.Volume : volume;
+
+    /// <summary>Its existing volumes, as in <see cref="SavedAs"/>; one empty name for the cluster state.</summary>
+    public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster
+        ? [""]
+        : CopiesMatching(state, policy.Namespace, policy.Volume)
+            .Select(copy => policy.Settings.DumpsOneMember ? policy.Volume : copy.PlainName).Distinct()
+            .Where(name => PolicyOf(policy.Namespace, name)?.Key == policy.Key);
 
     public IEnumerable<BackupRun> BackupsOf(string space, string volume) =>
         Runs[BackupPolicy.KeyOf(space, volume)].Where(run => !run.IsRestore);
@@ -72,7 +81,7 @@ internal sealed class BackupCatalog(StateSnapshot state)
 
     /// <returns>null without a policy</returns>
     public BackupStatus? StatusOf(string space, string volume, DateTimeOffset now) =>
-        PolicyOf(space, volume) is { } policy ? StatusOf(policy, volume, now) : null;
+        PolicyOf(space, volume) is { } policy ? StatusOf(policy, SavedAs(space, volume), now) : null;
 
     public IEnumerable<BackupStatus> StatusOf(BackupPolicy policy, DateTimeOffset now) =>
         VolumesOf(policy).Select(volume => StatusOf(policy, volume, now));

@@ -14,7 +14,7 @@ internal static class BackupScheduler
     public static BackupRun NewRun(BackupPolicy policy, string volume, string id, DateTimeOffset now) => new()
     {
         Id = id, Meta = ObjectMeta.New(now), Namespace = policy.Namespace, Volume = volume, Settings = policy.Settings,
-        PhaseStartedAt = now,
+        PhaseStartedAt = now, Member = policy.Settings.DumpsOneMember ? new() : null,
     };
 
     public static DateTimeOffset? DueAt(BackupPolicy policy) =>
@@ -62,8 +62,8 @@ internal static class BackupScheduler
     {
         var (space, volume) = (runs[0].Namespace, runs[0].Volume);
         var hasPolicy = catalog.PolicyOf(space, volume) is not null;
-        var isCovered = hasPolicy
-            && (volume.Length == 0 || BackupCatalog.ActiveCopies(state, space, volume).Length > 0);
+        var isCovered = hasPolicy && (volume.Length == 0 || BackupPolicy.IsTemplate(volume)
+            || BackupCatalog.ActiveCopies(state, space, volume).Length > 0);
         // It outlives the volume, so that the next backup notices a new volume of that name.
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });

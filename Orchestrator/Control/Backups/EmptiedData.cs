@@ -18,8 +18,8 @@ internal static class EmptiedData
             .MaxBy(one => one.PhaseStartedAt);
         if (last is not { BytesDone: > 0 } || last.Lineage != copy.Lineage)
             return request;
-        // A move creates all files again.
-        if (copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
+        // A move creates all files again, and so does a member that copies the data of the others.
+        if (run.Member is null && copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
             request = request with { HadDataAt = last.PhaseStartedAt };
         var isComparable = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty
             && (last.IsRestore || last.Settings.Command.SequenceEqual(run.Settings.Command));

@@ -37,7 +37,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     /// <summary>The copy that the step reads or fills.</summary>
     /// <exception cref="BackupRunException">the run no longer holds it</exception>
-    public Volume Copy => state.Volumes
+    public Volume Copy => run.Member is not null ? new MemberRun(state, run).RequireCopy() : state.Volumes
         .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
         .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run)
             && (run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive))
@@ -79,7 +79,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!.Id, copy, _members),
             Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
             FileName = SnapshotNames.FileOf(run),
-            Volume = copy is null ? null : VolumeReference.To(copy),
+            Volume = copy is null || run.Member is not null ? null : VolumeReference.To(copy),
         };
         if (operation == ResticOperation.BackUpStopped)
             request = request with { RereadSince = run.PrecopiedAt, StallLimit = StallLimitWhileStopped };

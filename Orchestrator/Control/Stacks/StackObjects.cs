@@ -12,6 +12,10 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
 
     public IEnumerable<ServiceNameRecord> ServiceNames => state.All(StoredKinds.ServiceNames).Values.Where(Owns);
 
+    /// <summary>Ordered by volume. They alone do not make a stack exist.</summary>
+    public IEnumerable<BackupPolicy> BackupPolicies => state.All(StoredKinds.BackupPolicies)
+        .StartingWith($"{state.Scope}/").Select(row => row.Value).Where(policy => policy.Stack == stack);
+
     public IEnumerable<IStoreObject> All =>
         state.Networks.Values.Where(Owns).Concat<IStoreObject>(Services).Concat(ServiceNames).Concat(Files);
 
@@ -60,6 +64,7 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
                 }),
             ],
             ServiceNames = [.. names],
+            BackupPolicies = [.. BackupPolicies.Select(RecordedBackupPolicy.Of)],
             Files =
             [
                 .. Files.OrderBy(file => file.Name, StringComparer.Ordinal).Select(file => new RecordedFile

@@ -117,6 +117,8 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
                 .All(pair => StackObjects.AreSame(pair.First.Spec, pair.Second.Spec) || excused(pair.First))
             && recorded.ServiceNames.Length == present.ServiceNames.Length
             && recorded.ServiceNames.Zip(present.ServiceNames).All(pair => Canonical.Same(pair.First, pair.Second))
+            && recorded.BackupPolicies.Length == present.BackupPolicies.Length
+            && recorded.BackupPolicies.Zip(present.BackupPolicies).All(pair => Canonical.Same(pair.First, pair.Second))
             && present.Files.All(file => files.TryGetValue(file.Id, out var old) && Canonical.Same(old, file));
     }
 

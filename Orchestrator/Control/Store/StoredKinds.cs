@@ -139,8 +139,11 @@ internal static class StoredKinds
         Events = VolumeMoveEvents.Rule,
     };
 
-    public static readonly StoredKind<BackupPolicy> BackupPolicies =
-        new(Table.BackupPolicies, "backup-policy", Formats.Pods) { Events = BackupEvents.Policies };
+    public static readonly StoredKind<BackupPolicy> BackupPolicies = new(Table.BackupPolicies, "backup-policy", Formats.Pods)
+    {
+        Events = BackupEvents.Policies,
+        FieldFormat = Formats.OfBackupPolicy,
+    };
 
     public static readonly StoredKind<BackupRun> BackupRuns = new(Table.BackupRuns, "backup", Formats.Pods)
     {

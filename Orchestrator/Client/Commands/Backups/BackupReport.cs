@@ -26,7 +26,7 @@ internal static class BackupReport
         run.Out.WriteLine();
         Column<BackupRunDto>[] columns =
         [
-            new("Volume", "VOLUME", one => one.Volume.Length > 0 ? one.Volume : "(cluster)"),
+            new("Volume", "VOLUME", one => one.Volume.Length > 0 ? one.Member ?? one.Volume : "(cluster)"),
             new("Operation", "OPERATION", one => one.Operation),
             new("Started", "STARTED", one => Ages.Ago(one.CreatedAt, run.Now)),
             new("State", "STATE", one => one.Phase),
@@ -46,11 +46,14 @@ internal static class BackupReport
         ];
         var rules = string.Join(", ", keep.Where(rule => rule.Count > 0).Select(rule => $"{rule.Unit} {rule.Count}"));
         text.Line("Policy of", policy.Volume.Length > 0 ? policy.Volume : "the cluster state");
+        text.Line("Stack", policy.Stack);
         text.Line("Repository", repository.Location);
         string?[] secrets = [repository.PasswordSecret, repository.AccessKeySecret, repository.SecretKeySecret];
         text.List("Secrets", secrets.OfType<string>());
         text.Line("Consistency", policy.Consistency);
         text.Line("Command", policy.Command is { } words ? string.Join(' ', words) : null);
+        text.Line("Restore command", policy.RestoreCommand is [_, ..] restore ? string.Join(' ', restore) : null);
+        text.Line("Members", policy.Members == "one" ? "one that is ready" : null);
         text.Line("Max downtime", policy.MaxDowntime is { } limit ? DurationSyntax.Format(limit) : null);
         text.Line("Schedule", policy.Schedule is { } cron ? $"{cron} ({policy.TimeZone ?? "UTC"})" : "manual");
         text.Line("Keep", rules.Length > 0 ? rules : "all snapshots");

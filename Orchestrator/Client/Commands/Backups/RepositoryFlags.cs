@@ -39,7 +39,7 @@ internal static class RepositoryFlags
     public static string VolumeOrCluster(Invocation run) => (run.Arguments, run.IsOn("--cluster")) switch
     {
         ([], true) => "",
-        ([{ Length: > 0 } name], false) => name,
+        ([{ Length: > 0 } name], false) => Core.Model.BackupPolicy.Normalize(name),
         _ => throw CliException.Usage("give either the name of a volume or --cluster"),
     };
 

@@ -69,6 +69,8 @@ internal static class RunProgress
             : "";
         run.Error.WriteLine($"{NameOf(ended)}: {(ended.Operation == "restore" ? "restored" : "saved")} "
             + $"{Amounts.OfBytes(ended.BytesDone)}{(ended.Node is { } node ? $" on node {node}" : "")}{downtime}");
+        if (ended.Member is { } member)
+            run.Error.WriteLine($"{NameOf(ended)}: the command ran in the task of {member}");
         if (ended.Together is { Count: > 0 } others)
             run.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
         run.Out.WriteLine(BackupReport.Short(ended.Snapshot));

@@ -1,15 +1,13 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Rendering;
-using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Backups;
 
 /// <summary><c>volume snapshots</c> and <c>volume restore</c>.</summary>
 internal static class SnapshotCommands
 {
-    private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(5);
-    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Note"];
+    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Volume", "Note"];
 
     public static CliCommand BuildList() => new(
         "volume snapshots", "List the snapshots of a volume in its backup repository, oldest first.", ListAsync)
@@ -59,22 +57,22 @@ internal static class SnapshotCommands
     private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
     {
         var volume = RepositoryFlags.VolumeOrCluster(run);
-        var query = new SnapshotQueryDto { Repository = RepositoryFlags.Read(run), Node = run.Text("--node") };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = ListTimeout };
-        var snapshots = await api.ListSnapshotsAsync(volume, query, ct);
-        Column<VolumeSnapshotDto>[] columns =
+        var rows = await SnapshotLists.ReadAsync(run, volume, ct);
+        Column<SnapshotRow>[] columns =
         [
-            new("ID", "ID", one => BackupReport.Short(one.Id)),
+            new("ID", "ID", row => BackupReport.Short(row.Snapshot.Id)),
             new("Time", "TIME (UTC)",
-                one => one.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
-            new("Age", "AGE", one => Ages.Ago(one.Time, run.Now)),
-            new("Kind", "KIND", one => one.Kind),
-            new("Size", "SIZE", one => one.Bytes > 0 ? Amounts.OfBytes(one.Bytes) : ""),
-            new("Cluster", "CLUSTER", one => one.OtherCluster ?? "this"),
-            new("Note", "NOTE", NoteOf),
+                row => row.Snapshot.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
+            new("Age", "AGE", row => Ages.Ago(row.Snapshot.Time, run.Now)),
+            new("Kind", "KIND", row => row.Snapshot.Kind),
+            new("Size", "SIZE", row => row.Snapshot.Bytes > 0 ? Amounts.OfBytes(row.Snapshot.Bytes) : ""),
+            new("Cluster", "CLUSTER", row => row.Snapshot.OtherCluster ?? "this"),
+            new("Volume", "VOLUME", row => row.Volume),
+            new("Note", "NOTE", row => NoteOf(row.Snapshot)),
         ];
-        new ListView<VolumeSnapshotDto>(columns, Shown)
-            .Write(run, snapshots, snapshot => BackupReport.Short(snapshot.Id));
+        var hasOthers = rows.Exists(row => row.Volume != volume);
+        new ListView<SnapshotRow>(columns, Array.FindAll(Shown, name => hasOthers || name != "Volume"))
+            .Write(run, rows, row => BackupReport.Short(row.Snapshot.Id));
         return ExitCode.Ok;
     }
 

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Transport;
 
@@ -6,6 +7,34 @@ namespace Orchestrator.Client.Commands.Backups;
 /// <summary>API calls for backups through restic. An empty volume name selects the cluster state.</summary>
 internal static class VolumeBackupClient
 {
+    private const int FeaturesFormat = 17;
+
+    /// <summary>An older manager would ignore the stack, the members and the restore command of a policy.</summary>
+    public static async Task RequireBackupFeatureAsync(this ApiClient api, string feature, CancellationToken ct)
+    {
+        if (await api.GetFeaturesAsync(ct) is not { Format: >= FeaturesFormat })
+            throw new CliException(
+                ExitCode.Failed, $"{feature} requires version 0.4, so nothing was sent", null, "Upgrade all managers.");
+    }
+
+    public static Task<IReadOnlyList<BackupPolicyDto>> ListBackupPoliciesAsync(
+        this ApiClient api, CancellationToken ct) =>
+        api.GetAsync("/swarmnet/v1/volume-backups", () => VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto, ct);
+
+    /// <returns>null if the caller lacks the permission, or the manager has no backups</returns>
+    public static async Task<IReadOnlyList<BackupPolicyDto>?> TryListBackupPoliciesAsync(
+        this ApiClient api, CancellationToken ct)
+    {
+        try
+        {
+            return await api.ListBackupPoliciesAsync(ct);
+        }
+        catch (CliException e) when (e.Status is 403 or 404 || PathClient.IsUnsupported(e))
+        {
+            return null;
+        }
+    }
+
     public static Task<BackupPolicyDto> GetBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.GetAsync(PathOf(volume), () => VolumeBackupJson.Wire.BackupPolicyDto, ct);
 

@@ -41,6 +41,8 @@ internal static class VolumeBackupCommand
         Flag.Text("--time-zone", "Time zone of the schedule (default UTC)", "zone"),
         Flag.Text("--consistency", "stop the tasks (default), run a dump command, or copy live", "stop|command|live"),
         Flag.Text("--command", "Dump command that runs in the task and writes to standard output", "command"),
+        Flag.Text("--restore-command", "Command that reads a dump from standard input; '' removes it", "command"),
+        Flag.Text("--members", "Dump all members of a slot template (default), or one that is ready", "all|one"),
         Flag.Text("--max-downtime", "Fail the backup if the tasks are stopped for longer (default 30m)", "duration"),
         Flag.Text("--keep-last", "Keep this many of the newest snapshots", "count"),
         Flag.Text("--keep-hourly", "Keep the last snapshot of this many hours", "count"),
@@ -84,7 +86,7 @@ internal static class VolumeBackupCommand
         return ExitCode.Ok;
     }
 
-    private static async Task<BackupPolicyDto?> FindAsync(Invocation run, string volume, CancellationToken ct)
+    public static async Task<BackupPolicyDto?> FindAsync(Invocation run, string volume, CancellationToken ct)
     {
         try
         {
@@ -108,11 +110,24 @@ internal static class VolumeBackupCommand
         var consistency = run.Choice("--consistency", "stop", "command", "live")
             ?? (command is null ? old.Consistency : "command");
         var schedule = run.Text("--schedule") ?? like.Schedule;
+        var members = run.Choice("--members", "all", "one");
+        if (members == "one")
+            await run.Api.RequireBackupFeatureAsync("--members one", ct);
+        var restore = run.Text("--restore-command") is { } text
+            ? run.Read("--restore-command", text, ShellWords.Split)
+            : null;
+        if (restore is [_, ..])
+            await run.Api.RequireBackupFeatureAsync("--restore-command", ct);
+        // A manager keeps only the commands of the volume's own policy, not those of its template's.
+        if (consistency == "command" && old.Volume != volume)
+            (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
         var policy = new BackupPolicyDto
         {
             Repository = RepositoryFlags.Apply(run, like.Repository),
             Consistency = consistency,
             Command = command,
+            RestoreCommand = restore,
+            Members = members,
             MaxDowntime = run.Parse("--max-downtime", DurationSyntax.ParseNanoseconds)
                 ?? (consistency == "stop" ? old.MaxDowntime : null),
             Schedule = schedule,

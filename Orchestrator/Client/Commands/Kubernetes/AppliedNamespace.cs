@@ -162,6 +162,8 @@ internal sealed class AppliedNamespace
             .Concat(steps.Secrets.Concat(steps.Configs).Where(step => step.Kind != FileStepKind.None)
                 .Select(step => step.Wanted?.Labels));
         return stored?.Has(Records[name.Origin]) == true && !changed.Select(StackNames.OriginOf).Contains(name.Origin)
+            && !Step.Plan.Backups.Any(
+                backup => backup.Origin == name.Origin && steps.Backups.Any(step => step.Wanted == backup.Policy))
             && (name.Kind != KubeKind.ResourceQuota || Step.Quota is null)
             ? "unchanged"
             : "configured";

@@ -107,6 +107,8 @@ internal sealed class ApplySteps
                 && _before.Stack.Services.All(old => old.Spec.Name != service.Spec.Name)),
             RemovedNames = steps.RemovedNames.RemoveAll(name => !IsNamed(name.Spec.Labels)
                 && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
+            RemovedBackups = steps.RemovedBackups.RemoveAll(policy =>
+                !_before.Stack.Backups.Any(old => old.Policy.Volume == policy.Volume && _named.Contains(old.Origin))),
             RemovedSecrets = Removed(steps.RemovedSecrets, state.Secrets),
             RemovedConfigs = Removed(steps.RemovedConfigs, state.Configs),
         };
@@ -132,6 +134,7 @@ internal sealed class ApplySteps
         {
             Services = services,
             ServiceNames = names,
+            Backups = _after.Stack.Backups.RemoveAll(backup => !_named.Contains(backup.Origin)),
             Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
             Secrets = Files(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
             Configs = Files(_after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesPage),

@@ -36,6 +36,7 @@ internal static class DeploymentClient
         ServiceNameSpecDto name => JsonSerializer.SerializeToElement(name, ServiceNameJson.Wire.ServiceNameSpecDto),
         NamespaceDto space => JsonSerializer.SerializeToElement(space, AccessJson.Wire.NamespaceDto),
         PathBindRequestDto paths => JsonSerializer.SerializeToElement(paths, PathJson.Wire.PathBindRequestDto),
+        BackupPolicyDto policy => JsonSerializer.SerializeToElement(policy, VolumeBackupJson.Wire.BackupPolicyDto),
         _ => throw new UnreachableException(),
     };
 }

@@ -25,6 +25,8 @@ internal static class StackDifferences
             output.WriteLine($"{Gone} secret {secret.Spec.Name}");
         foreach (var config in steps.RemovedConfigs)
             output.WriteLine($"{Gone} config {config.Spec.Name}");
+        foreach (var policy in steps.RemovedBackups)
+            output.WriteLine($"{Gone} backup policy {policy.Volume}");
         foreach (var network in steps.Networks)
             output.WriteLine($"{Come} network {network.Name}");
         Write(output, "secret", steps.Secrets);
@@ -36,6 +38,12 @@ internal static class StackDifferences
             Write(output, step);
             foreach (var warning in step.Warnings)
                 output.WriteLine($"    warning: {warning}");
+        }
+        foreach (var step in steps.Backups)
+        {
+            output.WriteLine($"{(step.Before is null ? Come : Changed)} backup policy {step.Volume}");
+            foreach (var line in step.Differences)
+                output.WriteLine($"    {line}");
         }
         output.WriteLine(Sum(steps));
     }

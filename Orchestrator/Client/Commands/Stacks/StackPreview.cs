@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
@@ -32,6 +33,7 @@ internal static class StackPreview
         ComposeFiles.Tell(run, conflicts[false]);
         if (conflicts[true].Any())
             throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
+        await BackupConflicts.CheckAsync(run, plan, state, steps, ct);
         if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
             && await run.Api.GetFeaturesAsync(ct) is not { Format: >= PullSecretsFormat })
             run.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "

@@ -1,9 +1,11 @@
+using Orchestrator.Client.Commands.Backups;
 using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Transport;
@@ -15,7 +17,8 @@ internal static class StackRemove
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     public static CliCommand Build() => new(
-        "stack rm", "Remove stacks with their services, secrets, configs and networks; volumes are kept.", RunAsync)
+        "stack rm", "Remove stacks with their services, secrets, configs, networks and backup policies; volumes and "
+        + "snapshots are kept.", RunAsync)
     {
         Examples = ["swarmnet stack rm shop"],
         Names = StackNames.Kind,
@@ -55,8 +58,12 @@ internal static class StackRemove
         var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
         var networks = await run.Api.ListNetworksAsync(filter, ct);
         var names = await StackState.AnyNamesAsync(run, filter, ct);
+        var policies = (await run.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(one => one.Stack == stack).ToList();
+        ServiceUpdateCalls.Warn(run, [.. policies.Select(BackupConflicts.RemovalWarning)]);
         return
         [
+            .. policies.Select(one => new StackThing(
+                "backup policy", one.Volume, null, api => api.RemoveBackupPolicyAsync(one.Volume, ct))),
             .. Sorted(services.Select(one => new StackThing(
                 "service", one.Spec.Name ?? one.Id, one.Spec.Labels, api => api.RemoveServiceAsync(one.Id, ct)))),
             .. Sorted(names.Select(one => new StackThing(

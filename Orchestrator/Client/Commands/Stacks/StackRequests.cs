@@ -3,6 +3,7 @@ using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Options;
@@ -48,6 +49,9 @@ internal sealed class StackRequests
             _services.Add(WriteService(planned, index));
             Add([_services[index]]);
         }
+        var backups = new BackupPolicyRequests(space, log);
+        Add(backups.Writes([.. _all.Where(one => one.Action is "create secret" or "rotate secret"), .. _services]));
+        Add(backups.Removals());
         Add(Steps.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
         Add(Steps.RemovedNames.Select(RemoveName));
         Add(Steps.RemovedSecrets.Select(_secrets.Removal));

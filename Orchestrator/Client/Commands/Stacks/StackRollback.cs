@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Backups;
 using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Convergence;
@@ -89,6 +90,8 @@ internal static class StackRollback
                     run, (await run.Api.RestoreStackObjectAsync(stack, plan.Revision, change, ct)).Warnings);
             else if (change.Kind == StackChangeDto.Service)
                 await run.Api.RemoveServiceAsync(change.Name, ct);
+            else if (change.Kind == StackChangeDto.BackupPolicy)
+                await run.Api.RemoveBackupPolicyAsync(change.Name, ct);
             else
                 await run.Api.RemoveServiceNameAsync(change.Name, ct);
         }

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Backups;
 using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
@@ -23,6 +24,9 @@ internal sealed record StackState
 
     public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
 
+    /// <summary>Null if the caller or the manager cannot list them.</summary>
+    public IReadOnlyList<BackupPolicyDto>? Backups { get; init; } = [];
+
     /// <summary>Names of the secrets that hold something else than the plan has for them.</summary>
     public IReadOnlySet<string> OtherSecrets { get; init; } = ImmutableHashSet<string>.Empty;
 
@@ -39,7 +43,10 @@ internal sealed record StackState
             Configs = await FilesAsync(run, TaskFileClient.Config, plan.Configs, ct),
             Names = isRecent ? await RequireNamesAsync(run, ct) : prunes ? await AnyNamesAsync(run, null, ct) : [],
         };
-        return await state.CompareSecretsAsync(run, plan, ct);
+        state = await state.CompareSecretsAsync(run, plan, ct);
+        var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.OtherSecrets.Count > 0
+            || state.Services.Any(service => service.Spec.Mounts().Any());
+        return mayAffectBackups ? state with { Backups = await run.Api.TryListBackupPoliciesAsync(ct) } : state;
     }
 
     /// <summary>The whole namespace, without <see cref="OtherSecrets"/>.</summary>
@@ -51,6 +58,7 @@ internal sealed record StackState
         Services = await run.Api.ListServicesAsync(null, withStatus: false, ct),
         Networks = await run.Api.ListNetworksAsync(null, ct),
         Secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct),
+        Backups = await run.Api.TryListBackupPoliciesAsync(ct),
     };
 
     /// <param name="other">in a namespace that exists</param>

@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -22,6 +23,14 @@ internal sealed record StackSteps
 
     /// <inheritdoc cref="Secrets"/>
     public ImmutableArray<ServiceNameStep> Names { get; init; } = [];
+
+    /// <summary>Only the backup policies that change.</summary>
+    public ImmutableArray<BackupPolicyStep> Backups { get; init; } = [];
+
+    /// <summary>The stack's policies that stay although the files no longer have them.</summary>
+    public ImmutableArray<BackupPolicyDto> UndeclaredBackups { get; init; } = [];
+
+    public ImmutableArray<BackupPolicyDto> RemovedBackups { get; init; } = [];
 
     /// <summary>Services that the files have no more.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
@@ -47,7 +56,7 @@ internal sealed record StackSteps
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(step => !step.IsChange)
         && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None)
         && Names.All(step => !step.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
-        && RemovedConfigs.IsEmpty;
+        && RemovedConfigs.IsEmpty && Backups.IsEmpty && RemovedBackups.IsEmpty;
 
     /// <param name="prunes">what the files have no more goes</param>
     public static StackSteps Between(StackPlan plan, StackState state, bool prunes)
@@ -55,6 +64,7 @@ internal sealed record StackSteps
         var there = state.Services.Where(service => StackNames.Of(service) == plan.Name)
             .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var networks = state.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        var policies = (state.Backups ?? []).ToDictionary(policy => policy.Volume, StringComparer.Ordinal);
         var steps = new StackSteps
         {
             Networks =
@@ -75,6 +85,13 @@ internal sealed record StackSteps
                 .. plan.ServiceNames.Select(name => new ServiceNameStep(
                     name.Spec, state.Names.FirstOrDefault(one => one.Spec.Name == name.Spec.Name))),
             ],
+            Backups =
+            [
+                .. plan.Backups.Select(backup => new BackupPolicyStep(
+                        backup.Policy, policies.GetValueOrDefault(backup.Policy.Volume), backup.Place))
+                    .Where(step => step.IsChange),
+            ],
+            UndeclaredBackups = Undeclared(plan, state),
             Folder = plan.Folder,
             ProjectPaths = plan.ProjectPaths,
             NewFolders = plan.LocalFolders.RemoveAll(folder =>
@@ -95,6 +112,8 @@ internal sealed record StackSteps
             RemovedNames = [.. state.Names.Where(one => IsOfStack(one.Spec.Labels) && !names.Contains(one.Spec.Name))],
             RemovedSecrets = Dropped(plan.Secrets, state.Secrets),
             RemovedConfigs = Dropped(plan.Configs, state.Configs),
+            RemovedBackups = Undeclared(plan, state),
+            UndeclaredBackups = [],
         };
 
         // A Compose stack may have had this name before "apply" existed.
@@ -122,6 +141,12 @@ internal sealed record StackSteps
                 && mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver
             select mount.Source!.TrimEnd('/');
     }
+
+    private static ImmutableArray<BackupPolicyDto> Undeclared(StackPlan plan, StackState state) =>
+    [
+        .. (state.Backups ?? []).Where(policy => policy.Stack == plan.Name)
+            .ExceptBy(plan.Backups.Select(backup => backup.Policy.Volume), policy => policy.Volume),
+    ];
 
     private static ImmutableArray<FileStep> Files(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there,

@@ -69,6 +69,9 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
         _ => null,
     };
 
+    /// <summary>A part of this value, whose problems are reported here.</summary>
+    public Field WithText(string text) => new(new YamlText(text, true, place), place, owner, path, problems);
+
     public void Error(string text) => problems.Error(place, Subject, text);
 
     public void Warn(string text) => problems.Warn(place, Subject, text);

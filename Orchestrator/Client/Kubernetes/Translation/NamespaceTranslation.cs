@@ -11,7 +11,8 @@ internal static class NamespaceTranslation
     public static NamespacePlan Plan(ObjectSet set, PersistentVolumes volumes)
     {
         var files = new KeyFiles(set);
-        var claims = new VolumeClaims(set, volumes);
+        var backups = new ClaimBackups(set, files);
+        var claims = new VolumeClaims(set, volumes, backups);
         AddWorkloads(set);
         foreach (var workload in set.Workloads)
         {
@@ -40,6 +41,7 @@ internal static class NamespaceTranslation
                 : [],
             Secrets = files.Planned(KeyFiles.Secret),
             Configs = files.Planned(KeyFiles.ConfigMap),
+            Backups = backups.Planned,
             Warnings = [],
         };
         var definition = set.Find("Namespace", set.Namespace);

@@ -73,14 +73,18 @@ internal sealed class VolumeClaims
 
     private readonly ObjectSet _set;
     private readonly PersistentVolumes _volumes;
+    private readonly ClaimBackups _backups;
     private readonly Dictionary<KubernetesObject, KubernetesObject?> _bound = [];
     private readonly HashSet<KubernetesObject> _mounted = [];
 
-    public VolumeClaims(ObjectSet set, PersistentVolumes volumes)
+    public VolumeClaims(ObjectSet set, PersistentVolumes volumes, ClaimBackups backups)
     {
-        (_set, _volumes) = (set, volumes);
+        (_set, _volumes, _backups) = (set, volumes, backups);
         foreach (var claim in set.All(Kind).OrderByDescending(volumes.IsReserved).ToArray())
+        {
             _bound[claim] = volumes.Take(claim);
+            backups.Add(claim.Annotations, _bound[claim] is null ? claim.Name : null, claim);
+        }
     }
 
     public static void CheckSinglePod(Workload workload, ObjectSet set)
@@ -126,7 +130,7 @@ internal sealed class VolumeClaims
     public MountDto OfTemplate(Field template, Workload workload)
     {
         var (metadata, spec) = (template["metadata"], template["spec"]);
-        _ = (metadata["labels"], metadata["annotations"], spec["accessModes"]); // one replica uses each volume
+        _ = (metadata["labels"], spec["accessModes"]); // one replica uses each volume
         if (spec["storageClassName"].Text is not null)
             spec["storageClassName"].Warn("has no effect: each replica gets a local volume");
         if (spec["volumeName"].Text is not null || spec["selector"].Entries.Any())
@@ -141,7 +145,9 @@ internal sealed class VolumeClaims
             template.Error($"would use PersistentVolume {usable.Name}, but each replica gets a new local volume: "
                 + "remove the PersistentVolume, or mount it through a claim in the pod's volumes");
         workload.IsBound = true;
-        return Named(prefix + "{{.Task.Ordinal}}");
+        var name = prefix + "{{.Task.Ordinal}}";
+        _backups.Add(metadata["annotations"], name, workload.Source);
+        return Named(name);
     }
 
     /// <returns>null if the claim is not defined, which is reported</returns>

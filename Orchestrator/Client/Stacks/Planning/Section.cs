@@ -168,6 +168,10 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
                 problems.Error(entry.KeyPlace, $"{At(Shown.Short(entry.Key))}: unknown key. "
                     + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
                         ?? $"Valid keys: {string.Join(", ", _asked.Order(StringComparer.Ordinal))}"));
+            // At the top level, it may define an anchor.
+            else if (path.Length > 0 && !_asked.Contains(entry.Key)
+                && entry.Key.StartsWith(BackupSection.Key, StringComparison.Ordinal))
+                Warning(entry.Key, $"has no effect: write {BackupSection.Key} in an entry of the top-level volumes");
     }
 
     public T? Read<T>(string key, Func<string, T> parse)

@@ -8,13 +8,19 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal sealed class StackVolumes
 {
     private readonly SortedDictionary<string, StackVolume> _known = new(StringComparer.Ordinal);
+    private readonly List<(StackVolume Volume, Section Section)> _backups = [];
     private readonly ProblemList _problems;
 
     public StackVolumes(Section root, StackMarks marks)
     {
         _problems = root.Problems;
         foreach (var (key, volume) in root.Parts("volumes"))
+        {
+            var backup = volume.Part(BackupSection.Key);
             _known[key] = Plan(key, volume, marks);
+            if (backup is not null)
+                _backups.Add((_known[key], backup));
+        }
     }
 
     /// <returns>null when there is none, which is said</returns>
@@ -27,6 +33,31 @@ internal sealed class StackVolumes
                 ?? $"Add it there ({Shown.Short(key)}:), or use ./{Shown.Short(key)} for a bind mount"));
         return null;
     }
+
+    /// <summary>Marks the secrets of the policies as used.</summary>
+    public ImmutableArray<PlannedBackup> PlanBackups(Stack stack, string name)
+    {
+        List<PlannedBackup> planned = [];
+        foreach (var (volume, section) in _backups)
+        {
+            var (sources, place) = (stack.Reading.Sources, section.PlaceOf(BackupSection.CertificatesKey));
+            var policy = new BackupSection(
+                section, key => stack.Secrets.NameInCluster(section.Text(key)!),
+                file => sources.ReadText(sources.FullPath(file, place.Source.Folder), place)).Read(volume.Name, name);
+            if (volume.Options.DriverConfig is { } driver && !IsLocal(driver))
+                section.Error("only local volumes can be backed up: remove the policy, or the driver and its options");
+            if (planned.Exists(other => other.Policy.Volume == policy.Volume))
+                section.Error($"volume {policy.Volume} already has a policy under another key: remove one of the two");
+            planned.Add(new(policy, section.Place));
+        }
+        return [.. planned];
+    }
+
+    private static bool IsLocal(DriverDto driver) => Core.Model.VolumeDrivers.IsLocal(new()
+    {
+        Name = driver.Name ?? "", Options = driver.Options?.ToImmutableSortedDictionary(StringComparer.Ordinal)
+            ?? ImmutableSortedDictionary<string, string>.Empty,
+    });
 
     private static StackVolume Plan(string key, Section volume, StackMarks marks)
     {

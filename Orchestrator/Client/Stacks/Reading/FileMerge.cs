@@ -29,6 +29,8 @@ internal static class FileMerge
             ["services.*.deploy.labels"] = Pairs,
             ["networks.*.labels"] = Pairs,
             ["volumes.*.labels"] = Pairs,
+            ["volumes.*.x-swarmnet-backup.command"] = Replace,
+            ["volumes.*.x-swarmnet-backup.restore-command"] = Replace,
             ["secrets.*.labels"] = Pairs,
             ["configs.*.labels"] = Pairs,
             ["services.*.networks"] = Names,

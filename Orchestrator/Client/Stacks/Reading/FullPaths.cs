@@ -15,6 +15,7 @@ internal sealed class FullPaths(string folder)
     [
         "services.*.env_file", "services.*.env_file.path", "services.*.label_file", "services.*.label_file.path",
         $"{Mounts}.source", "secrets.*.file", "configs.*.file",
+        $"volumes.*.{BackupSection.Key}.{BackupSection.CertificatesKey}",
     ];
 
     public YamlMap Write(YamlMap model) => Write(model, "");

@@ -17,7 +17,7 @@ internal static class BackupCoverage
         var volumes = state.Volumes.Values.Where(copy => copy is { IsActive: true, IsCreated: true });
         foreach (var copy in volumes.DistinctBy(copy => copy.Name))
         {
-            var last = catalog.BackupsOf(copy.Namespace, copy.PlainName)
+            var last = catalog.BackupsOf(copy.Namespace, catalog.SavedAs(copy.Namespace, copy.PlainName))
                 .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
             if (catalog.PolicyOf(copy.Namespace, copy.PlainName) is null)
                 withoutPolicy.Add(copy);

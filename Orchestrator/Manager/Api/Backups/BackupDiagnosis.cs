@@ -61,7 +61,7 @@ internal static class BackupDiagnosis
     {
         List<string> warnings = [.. await MissingProgramsAsync(manager, state, [policy], ct)];
         var volumes = new BackupCatalog(state).VolumesOf(policy).ToArray();
-        if (volumes.Length == 0)
+        if (volumes.Length == 0 && policy.Stack.Length == 0)
             warnings.Add($"no volume {policy.Volume} exists yet; the policy applies once a task has created it");
         warnings.AddRange(volumes.Where(name => BackupCatalog.ActiveCopies(state, policy.Namespace, name).Length > 1)
             .Select(RunTransitions.SeveralCopies));
@@ -71,6 +71,9 @@ internal static class BackupDiagnosis
                 + ". Unless it is a shared mount, each node has its own, and the backups are lost with the node");
         if (policy.Settings.Consistency == BackupConsistency.Live)
             warnings.Add("a live copy of a database may be unusable: prefer --consistency stop, or a dump --command");
+        if (policy.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true, DumpsOneMember: false })
+            warnings.Add($"the policy of {policy.Volume} has no restore command (--restore-command), so node replace "
+                + "cannot restore its dumps");
         warnings.AddRange(BackupCoverage.WarningsOf(state, policy));
         return warnings;
     }
@@ -83,7 +86,7 @@ internal static class BackupDiagnosis
         var nodes = policies.SelectMany(policy => policy.IsCluster
                 ? state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager)
                 : catalog.VolumesOf(policy)
-                    .SelectMany(name => BackupCatalog.ActiveCopies(state, policy.Namespace, name))
+                    .SelectMany(name => BackupCatalog.CopiesMatching(state, policy.Namespace, name))
                     .Select(copy => state.Node(copy.NodeId)).OfType<Node>())
             .Where(node => node.IsReady).DistinctBy(node => node.Id).Take(MaxCheckedNodes);
         return (await Task.WhenAll(nodes.Select(CheckAsync))).OfType<string>();

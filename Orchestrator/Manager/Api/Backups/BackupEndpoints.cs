@@ -14,8 +14,9 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>The backups of volumes. The same routes for the cluster state need a cluster-wide role.</summary>
 internal sealed class BackupEndpoints(ApiContext context)
 {
+    public const string Kind = "volume-backup";
+
     private const string Volumes = "/swarmnet/v1/volume-backups";
-    private const string Kind = "volume-backup";
 
     /// <summary>Each listing is a restic process on some node.</summary>
     private const int MaxListings = 8;
@@ -50,7 +51,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     /// <returns>empty only on the routes of the cluster state</returns>
     private static string NameOf(HttpContext http, ManagerContext manager)
     {
-        var name = http.RouteText("name");
+        var name = BackupPolicy.Normalize(http.RouteText("name"));
         manager.Audit?.Name = name.Length > 0 ? name : null;
         return name;
     }
@@ -95,8 +96,13 @@ internal sealed class BackupEndpoints(ApiContext context)
         await manager.UntilAcceptedAsync(
             state => new BackupWrites(manager, state, name).SetPolicy(dto), http.RequestAborted);
         var latest = manager.State;
-        await RespondAsync(http, latest, [], await BackupDiagnosis.WarningsAsync(
-            manager, latest, new BackupWrites(manager, latest, name).Policy, http.RequestAborted));
+        var policy = new BackupWrites(manager, latest, name).Policy;
+        var warnings = manager.IsDryRun ? []
+            : await BackupDiagnosis.WarningsAsync(manager, latest, policy, http.RequestAborted);
+        if (policy.Stack.Length > 0 && dto.Stack != policy.Stack)
+            warnings = warnings.Append(
+                $"stack {policy.Stack} declares this policy, and its next deployment reverts the change");
+        await RespondAsync(http, latest, [], warnings);
     }
 
     private async Task WriteAsync(HttpContext http, Func<BackupWrites, IEnumerable<Change>> decide)
@@ -158,8 +164,10 @@ internal sealed class BackupEndpoints(ApiContext context)
             ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
             : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
         if (name.Length > 0)
-            BackupRequests.VolumeName(space, name, allowsTemplate: false);
-        var node = query.Node is { Length: > 0 } given ? Lookups.Node(state, given) : DefaultNode(state, space, name);
+            BackupRequests.VolumeName(space, name);
+        var node = query.Node is { Length: > 0 } given
+            ? Lookups.Node(state, given)
+            : DefaultNode(state, space, name, repository);
         var request = new ResticStreamRequest
         {
             Operation = ResticOperation.List, Access = RepositorySecrets.Resolve(state, space, repository),
@@ -185,9 +193,17 @@ internal sealed class BackupEndpoints(ApiContext context)
     }
 
     /// <summary>The volume's node, or else this manager, which knows the secrets anyway.</summary>
-    private Node DefaultNode(StateSnapshot state, string space, string name) =>
-        BackupCatalog.ActiveCopies(state, space, name).Select(copy => state.Node(copy.NodeId))
-            .FirstOrDefault(node => node is { IsReady: true })
-        ?? (context.Node.Status.NodeId is { } self ? state.Node(self) : null)
-        ?? throw ApiException.Unavailable("this manager is not ready: choose a node with --node");
+    private Node DefaultNode(StateSnapshot state, string space, string name, BackupRepository repository)
+    {
+        var copies = BackupCatalog.ActiveCopies(state, space, name);
+        if (BackupPolicy.IsTemplate(name))
+        {
+            if (MemberRun.FolderNode(state, space, name, repository) is { } last)
+                return state.Node(last)!;
+            copies = [.. BackupCatalog.CopiesMatching(state, space, name)];
+        }
+        return copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(node => node is { IsReady: true })
+            ?? (context.Node.Status.NodeId is { } self ? state.Node(self) : null)
+            ?? throw ApiException.Unavailable("this manager is not ready: choose a node with --node");
+    }
 }

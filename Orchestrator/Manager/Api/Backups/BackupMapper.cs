@@ -21,8 +21,15 @@ internal static class BackupMapper
         Warning = status.Warning,
     };
 
-    public static BackupPolicyDto Write(BackupPolicy policy, BackupCatalog catalog, DateTimeOffset now)
+    public static BackupPolicyDto Write(BackupPolicy policy, BackupCatalog catalog, DateTimeOffset now) =>
+        Write(RecordedBackupPolicy.Of(policy), policy.Stack) with
+        {
+            Status = [.. catalog.StatusOf(policy, now).Select(Write)],
+        };
+
+    public static BackupPolicyDto Write(RecordedBackupPolicy policy, string stack)
     {
+        var isCluster = policy.Volume.Length == 0;
         var (settings, repository, keep) = (policy.Settings, policy.Settings.Repository, policy.Settings.Retention);
         return new BackupPolicyDto
         {
@@ -36,13 +43,14 @@ internal static class BackupMapper
                 Region = Wire.OrNull(repository.Region),
                 CaCertificates = Wire.OrNull(repository.CaCertificates),
             },
-            Consistency = policy.IsCluster ? null : settings.Consistency switch
+            Consistency = isCluster ? null : settings.Consistency switch
             {
                 BackupConsistency.Stop => "stop",
                 BackupConsistency.Command => "command",
                 BackupConsistency.Live => "live",
             },
             Command = settings.Command.IsEmpty ? null : settings.Command,
+            RestoreCommand = settings.Command.IsEmpty ? null : settings.RestoreCommand,
             Schedule = Wire.OrNull(policy.Schedule),
             TimeZone = Wire.OrNull(policy.TimeZone),
             KeepLast = keep.Last,
@@ -50,10 +58,11 @@ internal static class BackupMapper
             KeepDaily = keep.Daily,
             KeepWeekly = keep.Weekly,
             KeepMonthly = keep.Monthly,
-            MaxDowntime = policy.IsCluster || settings.Consistency != BackupConsistency.Stop
+            MaxDowntime = isCluster || settings.Consistency != BackupConsistency.Stop
                 ? null
                 : settings.MaxDowntime.Ticks * TimeSpan.NanosecondsPerTick,
-            Status = [.. catalog.StatusOf(policy, now).Select(Write)],
+            Members = settings.DumpsOneMember ? "one" : "all",
+            Stack = Wire.OrNull(stack),
         };
     }
 
@@ -61,6 +70,7 @@ internal static class BackupMapper
     {
         Id = run.Id,
         Volume = run.Volume,
+        Member = Wire.OrNull(run.Member?.Volume ?? ""),
         Operation = run.IsRestore ? "restore" : "backup",
         Phase = WordOf(run.Phase),
         Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,

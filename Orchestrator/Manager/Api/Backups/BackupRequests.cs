@@ -11,20 +11,23 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>Validates requests. Pure. Every method throws <see cref="ApiException"/> for an invalid value.</summary>
 internal static partial class BackupRequests
 {
-    public static readonly TimeSpan DefaultDowntime = TimeSpan.FromMinutes(30);
+    public const int MaxNameLength = 255;
 
-    private const int MaxNameLength = 255;
+    public static readonly TimeSpan DefaultDowntime = BackupSettings.DefaultDowntime;
+
     private const int MaxLocationLength = 1024;
     private const int MaxCommandLength = 8192;
     private const int MaxCertificatesLength = 32 * 1024;
     private const int MaxKept = 100_000;
 
-    public static string VolumeName(string space, string name, bool allowsTemplate)
+    /// <returns>the plain name, or the normalized slot template</returns>
+    public static string VolumeName(string space, string name, bool allowsTemplate = true)
     {
+        name = BackupPolicy.Normalize(name);
         var parts = allowsTemplate ? name.Split(BackupPolicy.SlotTemplate, 2) : [name];
         if (name.Length > MaxNameLength || !Name().IsMatch(string.Join('1', parts)))
             throw ApiException.Bad("invalid volume name: expected letters, digits, '_', '.' and '-'"
-                + (allowsTemplate ? $", with {BackupPolicy.SlotTemplate} at most once" : ""));
+                + $", with {BackupPolicy.SlotTemplate} at most once");
         return EngineNames.ProblemOf(space, name) is { } problem ? throw ApiException.Bad(problem) : name;
     }
 
@@ -55,8 +58,9 @@ internal static partial class BackupRequests
             : throw ApiException.Bad("invalid region: expected a name such as eu-west-1");
     }
 
-    public static BackupSettings Settings(BackupPolicyDto dto, bool isCluster)
+    public static BackupSettings Settings(BackupPolicyDto dto, string volume)
     {
+        var isCluster = volume.Length == 0;
         var command = Command(dto.Command);
         var consistency = dto.Consistency switch
         {
@@ -72,7 +76,14 @@ internal static partial class BackupRequests
             throw ApiException.Bad("a passphrase applies only to the cluster state");
         if (command.IsEmpty == (consistency == BackupConsistency.Command))
             throw ApiException.Bad("a dump command (--command) and the consistency 'command' require each other");
-        var downtime = dto.MaxDowntime is { } limit ? TimeSpan.FromTicks(limit / 100) : DefaultDowntime;
+        if (command.IsEmpty && dto.RestoreCommand is [_, ..])
+            throw ApiException.Bad("a restore command (--restore-command) requires a dump command (--command)");
+        if (dto.Members is not (null or "all" or "one"))
+            throw ApiException.Bad("invalid members: expected all or one");
+        if (dto.Members == "one" && (command.IsEmpty || !BackupPolicy.IsTemplate(volume)))
+            throw ApiException.Bad("a backup of one member (--members one) requires a dump command (--command), and "
+                + $"a volume name with {BackupPolicy.SlotTemplate}");
+        var downtime = dto.MaxDowntime is { } limit ? TimeSpan.FromTicks(limit / 100) : BackupSettings.DefaultDowntime;
         if (dto.MaxDowntime is not null && consistency != BackupConsistency.Stop)
             throw ApiException.Bad("a downtime limit (--max-downtime) applies only to the consistency 'stop'");
         if (downtime < TimeSpan.FromSeconds(1) || downtime > BackupPlanner.PhaseLimit)
@@ -85,6 +96,8 @@ internal static partial class BackupRequests
             Repository = Repository(dto.Repository),
             Consistency = consistency,
             Command = command,
+            RestoreCommand = Command(dto.RestoreCommand),
+            DumpsOneMember = dto.Members == "one",
             MaxDowntime = downtime,
             Retention = new BackupRetention
             {

@@ -23,9 +23,11 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     private BackupPolicy? Own =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_space, name));
 
+    private string SavedAs => field ??= _catalog.SavedAs(_space, name);
+
     /// <summary>Of the volume, or of all volumes that the template matches. Oldest first.</summary>
     public IEnumerable<BackupRun> Runs => _catalog.Runs.SelectMany(runs => runs)
-        .Where(run => run.IsCluster ? name.Length == 0 : BackupPolicy.Matches(name, run.Volume))
+        .Where(run => run.Volume == SavedAs || BackupPolicy.Matches(name, run.Volume))
         .OrderBy(run => run.Meta.CreatedAt);
 
     public BackupPolicy Policy => _catalog.PolicyOf(_space, name) ?? throw ApiException.Missing(
@@ -45,11 +47,12 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     public IEnumerable<Change> SetPolicy(BackupPolicyDto dto)
     {
         if (name.Length > 0)
-            BackupRequests.VolumeName(_space, name, allowsTemplate: true);
+            BackupRequests.VolumeName(_space, name);
         var old = Own;
-        var kept = dto is { Consistency: "command", Command: null } ? old?.Settings : null;
-        var settings = BackupRequests.Settings(
-            kept is null ? dto : dto with { Command = kept.Command }, isCluster: name.Length == 0);
+        var settings = BackupRequests.Settings(WithKeptSettings(dto), name);
+        if (settings is { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false })
+            ClusterLevel.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
+        var stack = dto.Stack is { Length: > 0 } declarer ? AdmitStack(declarer) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
         Admit(settings.Repository);
@@ -58,16 +61,15 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (old is not null && old.Namespace != _space)
             throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
                 + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
-        // Also for a kept command, because the editor decides where its output goes.
-        var access = settings.Command.IsEmpty ? []
-            : CommandAuthorization.Authorize(manager, state, volume => BackupPolicy.Matches(name, volume));
         var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
         var policy = new BackupPolicy
         {
             Volume = name,
             Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
             Namespace = _space,
-            Settings = settings with { CommandAccess = kept?.CommandAccess ?? access },
+            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : AdmitCommands(dto, settings) },
+            Stack = stack,
+            IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack),
             Schedule = cron,
             TimeZone = zone,
             ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
@@ -102,7 +104,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (acceptsData)
             ClusterLevel.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;
-        var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == name).ToArray();
+        var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == SavedAs).ToArray();
         return volumes.Length == 0 ? throw VolumeView.NotFound(name) :
         [
             .. volumes.Select(volume => _catalog.BackupsOf(policy.Namespace, volume)
@@ -119,5 +121,42 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return open.Length > 0
             ? open.Where(run => run.Error.Length == 0).Select(run => Change.Update(run with { Error = "cancelled" }))
             : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
+    }
+
+    private BackupPolicyDto WithKeptSettings(BackupPolicyDto dto)
+    {
+        if (Own?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
+            return dto;
+        return dto with
+        {
+            Command = dto.Command ?? stored.Command,
+            RestoreCommand = dto.RestoreCommand ?? stored.RestoreCommand,
+            Members = dto.Members ?? (stored.DumpsOneMember ? "one" : "all"),
+        };
+    }
+
+    /// <returns>the access that the authors of both commands have</returns>
+    private ImmutableArray<string> AdmitCommands(BackupPolicyDto dto, BackupSettings settings)
+    {
+        // Also for a kept command, because the editor decides where its output goes.
+        var access = CommandAuthorization.Authorize(manager, state, name);
+        if (dto.Command is not null && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty))
+            return access;
+        var kept = Own!.Settings.CommandAccess;
+        if (dto is { Command: null, RestoreCommand: null or [] } || access.Contains(BackupSettings.AnyAccess))
+            return kept;
+        return kept.Contains(BackupSettings.AnyAccess) ? access : [.. kept.Intersect(access)];
+    }
+
+    private string AdmitStack(string stack)
+    {
+        ClusterLevel.Require(manager, Formats.DataSafety, "backup policies in stacks and claims");
+        Texts.Plain("the stack", stack);
+        if (name.Length == 0 || stack.Length > BackupRequests.MaxNameLength)
+            throw ApiException.Bad("invalid stack: expected the name of a stack, in the policy of a volume");
+        if (Own is { Stack.Length: > 0 } old && old.Stack != stack)
+            throw ApiException.Conflict($"the policy belongs to stack {old.Stack}: declare it in one stack only, or "
+                + $"first remove it with swarmnet volume backup --rm {BackupCatalog.Arguments(_space, name)}");
+        return stack;
     }
 }

@@ -10,22 +10,31 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>Checks the author of a dump or restore command.</summary>
 internal static class CommandAuthorization
 {
+    public static ImmutableArray<string> Authorize(
+        ManagerContext manager, StateSnapshot state, Func<string, bool> covers) =>
+        Authorize(manager, state, state.Volumes.Values.Select(copy => copy.PlainName).FirstOrDefault(covers, ""));
+
     /// <returns>the value for <see cref="BackupSettings.CommandAccess"/></returns>
     /// <exception cref="ApiException">the caller must not run commands in the tasks of these volumes</exception>
-    public static ImmutableArray<string> Authorize(
-        ManagerContext manager, StateSnapshot state, Func<string, bool> covers)
+    public static ImmutableArray<string> Authorize(ManagerContext manager, StateSnapshot state, string pattern)
     {
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
         if (manager.Caller.Has(new(Verb.Update, "service-image")))
             return [BackupSettings.AnyAccess];
-        var tasks = state.Volumes.Values.Where(copy => covers(copy.PlainName))
+        var tasks = state.Volumes.Values.Where(copy => BackupPolicy.Matches(pattern, copy.PlainName))
             .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).ToArray();
         foreach (var task in tasks)
             ServicePrivileges.RequireToEnter(manager, state, task);
+        // A deployment sets the policy before its services have tasks.
+        var first = pattern.Replace(BackupPolicy.SlotTemplate, "1", StringComparison.Ordinal);
+        var services = new VolumeSiblings(state, manager.Namespace).ServicesOf(first).ToArray();
+        foreach (var service in services)
+            ServicePrivileges.RequireControl(manager, state, service);
         return
         [
             .. PermissionCatalog.HostKinds.Where(kind => manager.Caller.Has(new(Verb.Use, kind)))
-                .Union(tasks.SelectMany(task => CommandTargets.AccessOf(state, task))),
+                .Union(tasks.SelectMany(task => CommandTargets.AccessOf(state, task)))
+                .Union(services.Select(service => state.AccountOf(service.Spec)?.Id).OfType<string>()),
         ];
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Quotas;
 using Orchestrator.Manager.Api.Scheduling;
@@ -38,6 +39,8 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
         ["create service-name"] = "POST /swarmnet/v1/service-names",
         ["update service-name"] = "POST /swarmnet/v1/service-names/{id}/update",
         ["remove service-name"] = "DELETE /swarmnet/v1/service-names/{id}",
+        ["update backup-policy"] = "POST /swarmnet/v1/volume-backups/{name}",
+        ["remove backup-policy"] = "DELETE /swarmnet/v1/volume-backups/{name}",
         ["bind paths"] = "POST /swarmnet/v1/paths/bind",
         [CreateService] = "POST /services/create",
         [UpdateService] = "POST /services/{id}/update",
@@ -60,6 +63,7 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
             new FileVersionEndpoints(context, kind).Map(this);
         }
         new ServiceNameEndpoints(context).Map(this);
+        new BackupEndpoints(context).Map(this);
         new PathEndpoints(context).Map(this);
         new ServiceEndpoints(context).Map(this);
         new RevisionEndpoints(context).Map(this);

@@ -3,6 +3,7 @@ using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Secrets;
@@ -42,8 +43,14 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 var network = Find(revision.Networks, one => one.Spec.Name == name);
                 await NetworkWrites.CreateAsync(manager, network.Spec, ct);
                 return [];
+            case StackChangeDto.BackupPolicy:
+                manager.Require(new(Verb.Update, BackupEndpoints.Kind), $"it is needed to restore {kind} {name}");
+                var dto = BackupMapper.Write(Find(revision.BackupPolicies, one => one.Volume == name), revision.Stack);
+                return await manager.UntilAcceptedAsync(
+                    state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
             default:
-                throw ApiException.Bad("kind: expected service, service-name, secret, config or network");
+                throw ApiException.Bad(
+                    "kind: expected service, service-name, secret, config, network or backup-policy");
         }
 
         T Find<T>(ImmutableArray<T> objects, Func<T, bool> matches) => objects.FirstOrDefault(matches)

@@ -3,6 +3,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Services;
@@ -74,7 +75,11 @@ internal static class RollbackOrder
 
     private static Task RemoveAsync(ManagerContext manager, StackChangeDto change, CancellationToken ct)
     {
-        manager.Require(new Permission(Verb.Delete, change.Kind), $"the rollback removes {change.Name}");
+        var kind = change.Kind == StackChangeDto.BackupPolicy ? BackupEndpoints.Kind : change.Kind;
+        manager.Require(new Permission(Verb.Delete, kind), $"the rollback removes {change.Name}");
+        if (change.Kind == StackChangeDto.BackupPolicy)
+            return manager.UntilAcceptedAsync(
+                state => new BackupWrites(manager, state, change.Name).RemovePolicy(), ct);
         return change.Kind == StackChangeDto.Service
             ? ServiceWrites.RemoveAsync(manager, change.Name, ct)
             : manager.UntilAcceptedAsync(

@@ -43,6 +43,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 Restore(StackChangeDto.ServiceName, name.Name, present);
         }
         services.ForEach(AddService);
+        AddBackupPolicies();
         Remove(
             StackChangeDto.Service,
             _objects.Services.Where(one => !RollbackTarget.IsHook(one.Spec)).Select(one => one.Spec.Name),
@@ -99,6 +100,11 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         }
         else if (present is null || !RollbackTarget.HaveSameContent(present, content))
         {
+            if (present is Secret && IsRepositoryPassword(file.Name))
+            {
+                _warnings.Add($"secret {file.Name} keeps its present content, which opens a backup repository");
+                return;
+            }
             _restoredFiles.Add(file.Id);
             Restore(kind, file.Name, present);
         }
@@ -117,6 +123,35 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         foreach (var source in DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
+    }
+
+    private bool IsRepositoryPassword(string secret) => state.All(StoredKinds.BackupPolicies).Values.Any(
+        policy => policy.Settings.Repository.PasswordSecret.Equals(secret, StringComparison.OrdinalIgnoreCase));
+
+    private void AddBackupPolicies()
+    {
+        foreach (var recorded in revision.BackupPolicies)
+        {
+            var volume = recorded.Volume;
+            var present =
+                state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, volume));
+            if (present is null)
+                Restore(StackChangeDto.BackupPolicy, volume, present);
+            else if (present.Stack != revision.Stack)
+                _warnings.Add($"the backup policy of volume {volume} is kept: it no longer belongs to the stack");
+            else if (!Canonical.Same(RecordedBackupPolicy.Of(present), recorded))
+            {
+                Restore(StackChangeDto.BackupPolicy, volume, present);
+                if (BackupAdvice.Moved(volume, present.Settings.Repository, recorded.Settings.Repository) is { } moved)
+                    _warnings.Add(moved);
+            }
+        }
+        var added = _objects.BackupPolicies
+            .ExceptBy(revision.BackupPolicies.Select(policy => policy.Volume), policy => policy.Volume).ToList();
+        _warnings.AddRange(added.Select(policy => policy.IsAdopted
+            ? $"the backup policy of volume {policy.Volume} is kept: it existed before the stack declared it"
+            : BackupAdvice.Removed(policy.Volume, policy.Settings.Repository)));
+        Remove(StackChangeDto.BackupPolicy, added.Where(one => !one.IsAdopted).Select(one => one.Volume), recorded: []);
     }
 
     private void WarnOfScope()

@@ -44,6 +44,8 @@ internal static class StackRevisionMapper
                 (old, next) => old is not null && Canonical.Same(old, next) ? null : []),
             .. Compare(StackChangeDto.Secret, one => Files(one, isSecret: true), file => file.Name, OfFile),
             .. Compare(StackChangeDto.Config, one => Files(one, isSecret: false), file => file.Name, OfFile),
+            .. Compare(StackChangeDto.BackupPolicy, one => one.BackupPolicies, policy => policy.Volume,
+                (old, next) => old is not null && Canonical.Same(old, next) ? null : []),
         ];
 
         IEnumerable<RecordedFile> Files(StackRevision revision, bool isSecret) =>

@@ -119,10 +119,14 @@ internal sealed class VolumeEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private static string EngineNameOf(HttpContext http, ManagerContext manager) =>
-        EngineNames.ProblemOf(manager.Namespace, http.RouteText("name")) is { } problem
-            ? throw ApiException.Bad(problem)
-            : EngineNames.Of(manager.Namespace, http.RouteText("name"));
+    private static string EngineNameOf(HttpContext http, ManagerContext manager)
+    {
+        var name = BackupPolicy.Normalize(http.RouteText("name"));
+        var problem = BackupPolicy.IsTemplate(name)
+            ? VolumeView.TemplateProblem(manager.State, manager.Namespace, name)
+            : EngineNames.ProblemOf(manager.Namespace, name);
+        return problem is null ? EngineNames.Of(manager.Namespace, name) : throw ApiException.Bad(problem);
+    }
 
     private ManagerContext RequireManager(HttpContext http)
     {

@@ -18,6 +18,18 @@ internal sealed class VolumeView(StateSnapshot state)
     public static ApiException NotFound(string name) =>
         ApiException.Missing($"volume {EngineNames.Plain(name)} not found");
 
+    /// <summary>For a request that needs one volume, but names a slot template.</summary>
+    public static string TemplateProblem(StateSnapshot state, string space, string template)
+    {
+        const int MaxNames = 20;
+        var names = state.Volumes.Values.Where(copy => copy.Namespace == space).Select(copy => copy.PlainName)
+            .Where(name => BackupPolicy.Matches(template, name)).Distinct().ToArray();
+        if (names.Length == 0)
+            return $"no volume matches the template {template}";
+        return $"{template} is a template: name one of its volumes, {string.Join(", ", names.Take(MaxNames))}"
+            + (names.Length > MaxNames ? $" and {names.Length - MaxNames} more" : "");
+    }
+
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => _users.UsersOf(volume);
 
     public bool IsMissing(Volume volume) => _users.IsMissing(volume);

@@ -1,0 +1,60 @@
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Transport;
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Client.Commands.Backups;
+
+/// <param name="Volume">the name or slot template under which the snapshot was saved</param>
+internal sealed record SnapshotRow(string Volume, VolumeSnapshotDto Snapshot);
+
+/// <summary>Joins the snapshots of a slot template's volumes with the dumps of one member.</summary>
+internal static class SnapshotLists
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
+
+    /// <returns>oldest first</returns>
+    public static async Task<List<SnapshotRow>> ReadAsync(Invocation run, string volume, CancellationToken ct)
+    {
+        var query = new SnapshotQueryDto { Repository = RepositoryFlags.Read(run), Node = run.Text("--node") };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Timeout };
+        var (current, former) = await NamesAsync(run, volume, ct);
+        List<SnapshotRow> rows = [];
+        List<(string Name, CliException Error)> failures = [];
+        foreach (var name in current.Concat(former))
+        {
+            try
+            {
+                rows.AddRange((await api.ListSnapshotsAsync(name, query, ct)).Select(
+                    snapshot => new SnapshotRow(name, snapshot)));
+            }
+            catch (CliException e) when (e.Status is not null)
+            {
+                if (current.Contains(name))
+                    failures.Add((name, e));
+                if (failures.Count == current.Length)
+                    throw;
+            }
+        }
+        foreach (var (name, error) in failures)
+            run.Error.WriteLine($"Warning: the snapshots of {name} are not listed: {error.Message}");
+        return [.. rows.OrderBy(row => row.Snapshot.Time)];
+    }
+
+    /// <returns>the names under which backups are saved, and those that only an earlier policy can have used</returns>
+    private static async Task<(string[] Current, string[] Former)> NamesAsync(
+        Invocation run, string volume, CancellationToken ct)
+    {
+        var policy = volume.Length > 0 ? await VolumeBackupCommand.FindAsync(run, volume, ct) : null;
+        if (policy is { Members: "one" })
+            return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
+        if (!BackupPolicy.IsTemplate(volume))
+            return ([volume], []);
+        var members = (await run.Api.ListVolumesAsync(null, ct)).Select(one => one.Name)
+            .Where(name => BackupPolicy.Matches(volume, name)).ToArray();
+        if (members.Length > 0)
+            return (members, [volume]);
+        run.Error.WriteLine($"Warning: no volume matches {volume}, so only dumps of one member are listed. For other "
+            + "snapshots, give the name of their volume.");
+        return ([volume], []);
+    }
+}

@@ -1,0 +1,72 @@
+using Orchestrator.Client.Commands.Backups;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Client.Commands.Stacks.Backups;
+
+/// <summary>Reports the backups that a deployment would end, override or make unreadable.</summary>
+internal static class BackupConflicts
+{
+    /// <exception cref="CliException">the deployment must not be sent</exception>
+    public static async Task CheckAsync(
+        Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
+    {
+        if (!plan.Backups.IsEmpty)
+            await run.Api.RequireBackupFeatureAsync("a backup policy in a Compose file or a claim", ct);
+        if (!plan.Backups.IsEmpty && state.Backups is null)
+            await run.Api.ListBackupPoliciesAsync(ct); // reports the missing permission
+        var stored = state.Backups ?? [];
+        var rotated = steps.Secrets.Where(file => file.Kind == FileStepKind.Replace).Select(file => file.Name)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var locked = stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).ToList();
+        if (locked.Find(one => one.Stack is not null && one.Status!.Any(status => status.LastBackup is not null))
+            is { } declared)
+            throw new CliException(
+                ExitCode.Conflict, $"{PasswordChange(declared)}, so nothing was sent", null,
+                "Deploy the previous password. To change it, add the new one with restic key add, and then run: "
+                + run.Hints.Apply($"swarmnet secret update {declared.Repository.PasswordSecret} FILE"));
+        string[] warnings =
+        [
+            .. locked.Select(policy => $"{PasswordChange(policy)}: an existing repository needs restic key add first"),
+            .. steps.Backups.SelectMany(step => WarningsOf(step, stored)),
+            .. steps.RemovedBackups.Select(RemovalWarning),
+            .. steps.UndeclaredBackups.Select(policy => $"the backup policy of volume {policy.Volume} is no longer in "
+                + "the files, but stays in effect: remove it with --prune"),
+        ];
+        ServiceUpdateCalls.Warn(run, warnings);
+    }
+
+    public static string RemovalWarning(BackupPolicyDto policy) =>
+        BackupAdvice.Removed(policy.Volume, RepositoryOf(policy));
+
+    private static string PasswordChange(BackupPolicyDto policy) =>
+        $"the files change secret {policy.Repository.PasswordSecret}, which opens the backups of {policy.Volume}";
+
+    private static IEnumerable<string> WarningsOf(BackupPolicyStep step, IReadOnlyList<BackupPolicyDto> stored)
+    {
+        if (step.Before is not { } before)
+        {
+            foreach (var other in stored.Where(one => one.Stack != step.Wanted.Stack).Select(one => one.Volume))
+                if (BackupPolicy.Matches(other, step.Volume) || BackupPolicy.Matches(step.Volume, other))
+                    yield return $"the backup policy of {step.Volume} overlaps that of {other}, which is not in the "
+                        + "files: the exact name takes precedence";
+            yield break;
+        }
+        if (before.Stack is null)
+            yield return $"the files replace the backup policy of volume {step.Volume}, which was set by a command "
+                + $"({string.Join("; ", step.Differences)})";
+        if (BackupAdvice.Moved(step.Volume, RepositoryOf(before), RepositoryOf(step.Wanted)) is { } moved)
+            yield return moved;
+    }
+
+    private static BackupRepository RepositoryOf(BackupPolicyDto policy) => new()
+    {
+        Location = policy.Repository.Location,
+        PasswordSecret = policy.Repository.PasswordSecret,
+        AccessKeySecret = policy.Repository.AccessKeySecret ?? "",
+        SecretKeySecret = policy.Repository.SecretKeySecret ?? "",
+        Region = policy.Repository.Region ?? "",
+        CaCertificates = policy.Repository.CaCertificates ?? "",
+    };
+}

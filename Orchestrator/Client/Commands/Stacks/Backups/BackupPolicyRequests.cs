@@ -1,0 +1,51 @@
+using Orchestrator.Client.Commands.Backups;
+using Orchestrator.Client.Commands.Services;
+
+namespace Orchestrator.Client.Commands.Stacks.Backups;
+
+/// <summary>The requests for the backup policies of one namespace.</summary>
+internal sealed class BackupPolicyRequests(NamespaceStep space, TextWriter log)
+{
+    private readonly List<BackupPolicyStep> _warned = [];
+    private int _sent;
+
+    /// <param name="after">the writes of secrets and services, on which the validation of a policy depends</param>
+    public IEnumerable<StackRequest> Writes(IReadOnlyList<StackRequest> after) => space.Steps.Backups.Select(step =>
+        new StackRequest(space.Run, "update backup-policy", step.Volume, ct => SendAsync(step, ct))
+        {
+            Subject = $"backup policy {step.Volume}", Body = step.Wanted, Place = step.Place, After = after,
+        });
+
+    public IEnumerable<StackRequest> Removals() => space.Steps.RemovedBackups.Select(policy =>
+        new StackRequest(space.Run, "remove backup-policy", policy.Volume, ct => RemoveAsync(policy.Volume, ct))
+        {
+            Subject = $"removing backup policy {policy.Volume}", Phase = DeploymentPhases.Prune,
+        });
+
+    private async Task SendAsync(BackupPolicyStep step, CancellationToken ct)
+    {
+        log.WriteLine($"{(step.Before is null ? "Creating" : "Updating")} backup policy {step.Volume}");
+        foreach (var line in step.Differences)
+            log.WriteLine($"    {line}");
+        List<string> warnings = [.. await SetAsync(step)];
+        if (++_sent < space.Steps.Backups.Length)
+        {
+            if (warnings.Count > 0)
+                _warned.Add(step);
+            return;
+        }
+        // Warnings compare the policies of a task's volumes, so only those after the last write are accurate.
+        foreach (var earlier in _warned)
+            warnings.AddRange(await SetAsync(earlier));
+        ServiceUpdateCalls.Warn(space.Run, [.. warnings.Distinct()]);
+
+        async Task<IReadOnlyList<string>> SetAsync(BackupPolicyStep one) =>
+            (await space.Run.Api.SetBackupPolicyAsync(one.Volume, one.Wanted, ct)).Warnings;
+    }
+
+    private Task RemoveAsync(string volume, CancellationToken ct)
+    {
+        log.WriteLine($"Removing backup policy {volume}");
+        return space.Run.Api.RemoveBackupPolicyAsync(volume, ct);
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Client.Commands.Stacks.Backups;
+
+/// <summary>Compares a declared backup policy with the stored one. Pure.</summary>
+/// <param name="Before">null if the volume has no policy of its own</param>
+internal sealed partial record BackupPolicyStep(BackupPolicyDto Wanted, BackupPolicyDto? Before, ComposePlace Place)
+{
+    public string Volume => Wanted.Volume;
+
+    public bool IsChange => Before is null || Differences.Any();
+
+    /// <summary>One line for each setting that changes.</summary>
+    public IEnumerable<string> Differences => Before is null ? [] :
+        from pair in Fields(Before).Zip(Fields(Wanted))
+        where pair.First.Text != pair.Second.Text
+        select SpecChanges.Line(new() { Field = pair.First.Name, Before = pair.First.Text, After = pair.Second.Text });
+
+    private static (string Name, string? Text)[] Fields(BackupPolicyDto policy)
+    {
+        var repository = policy.Repository;
+        var downtime = policy.MaxDowntime;
+        if (policy.Consistency == "stop")
+            downtime ??= BackupSettings.DefaultDowntime.Ticks * TimeSpan.NanosecondsPerTick;
+        return
+        [
+            ("stack", policy.Stack), ("repository", repository.Location),
+            ("password-secret", repository.PasswordSecret), ("access-key-secret", repository.AccessKeySecret),
+            ("secret-key-secret", repository.SecretKeySecret), ("region", repository.Region),
+            ("repository-ca", repository.CaCertificates is { } pem ? Fingerprint(pem) : null),
+            ("schedule", policy.Schedule), ("time-zone", policy.TimeZone), ("consistency", policy.Consistency),
+            ("command", Words(policy.Command)), ("restore-command", Words(policy.RestoreCommand)),
+            ("members", policy.Members), ("max-downtime", downtime is { } limit ? DurationSyntax.Format(limit) : null),
+            ("keep-last", Count(policy.KeepLast)), ("keep-hourly", Count(policy.KeepHourly)),
+            ("keep-daily", Count(policy.KeepDaily)), ("keep-weekly", Count(policy.KeepWeekly)),
+            ("keep-monthly", Count(policy.KeepMonthly)),
+        ];
+
+        static string? Words(IReadOnlyList<string>? command) =>
+            command is [_, ..] ? string.Join(' ', command.Select(ShellWords.Quote)) : null;
+
+        static string? Count(int count) => count > 0 ? $"{count}" : null;
+    }
+
+    /// <summary>A manager stores only the certificates of the file, with its own line breaks.</summary>
+    private static string Fingerprint(string pem)
+    {
+        var content = Certificate().Matches(pem).SelectMany(match => match.Value).Where(c => !char.IsWhiteSpace(c));
+        return $"{StableHash.Of(string.Concat(content)):x16}";
+    }
+
+    [GeneratedRegex("BEGIN CERTIFICATE-----[^-]*")]
+    private static partial Regex Certificate();
+}

@@ -1,0 +1,53 @@
+using Orchestrator.Client.Kubernetes.Schema;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Planning;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Kubernetes.Translation;
+
+/// <summary>The backup policies in the annotations of a namespace's claims and claim templates.</summary>
+internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
+{
+    private const string Name = "swarmnet.backup";
+    private const string Prefix = $"{Name}.";
+
+    private readonly SortedDictionary<string, PlannedBackup> _planned = new(StringComparer.Ordinal);
+
+    public ImmutableArray<PlannedBackup> Planned => [.. _planned.Values];
+
+    /// <param name="volume">without the stack's prefix; null if the claim uses a PersistentVolume</param>
+    public void Add(Field annotations, string? volume, KubernetesObject owner)
+    {
+        ImmutableArray<YamlEntry> entries =
+        [
+            .. from entry in (annotations.Value as YamlMap)?.Entries ?? []
+               where entry.Key.StartsWith(Name, StringComparison.Ordinal)
+               select entry with { Key = entry.Key.Replace(Prefix, "", StringComparison.Ordinal) },
+        ];
+        if (entries.IsEmpty)
+            return;
+        if (volume is null)
+        {
+            annotations.Error("only local volumes can be backed up, but the claim uses a PersistentVolume");
+            return;
+        }
+        var problems = new ProblemList();
+        var section = new Section(new YamlMap(entries, annotations.Place), Name, problems);
+        var policy = new BackupSection(section, key => SecretOf(annotations[Prefix + key]), pem => pem)
+            .Read(set.Prefixed(volume), set.Stack);
+        foreach (var problem in problems.All)
+            annotations.Error(problem.Text);
+        _planned[policy.Volume] = new(policy, annotations.Place, owner.Origin);
+    }
+
+    private string SecretOf(Field reference)
+    {
+        var text = reference.Text ?? "";
+        if (text.Split('/') is [{ Length: > 0 } name, { Length: > 0 } key])
+            return files.Find(KeyFiles.Secret, reference.WithText(name), reference.WithText(key), isOptional: false)
+                ?.Name ?? text;
+        if (set.Find(KeyFiles.Secret, text) is not null)
+            reference.Error($"name a key of the Secret: {text}/KEY");
+        return text;
+    }
+}

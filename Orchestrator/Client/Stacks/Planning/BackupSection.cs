@@ -1,0 +1,61 @@
+using Orchestrator.Client.Stacks.Reading;
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Reads a backup policy whose keys are the flags of <c>volume backup</c>. A manager validates it.</summary>
+/// <param name="secretOf">gives the cluster's name for the secret in this key</param>
+/// <param name="certificatesOf">gives the PEM for the value of <c>repository-ca</c></param>
+internal sealed class BackupSection(
+    Section section, Func<string, string> secretOf, Func<string, string?> certificatesOf)
+{
+    public const string Key = "x-swarmnet-backup";
+    public const string CertificatesKey = "repository-ca";
+
+    public BackupPolicyDto Read(string volume, string stack)
+    {
+        var command = Command("command");
+        var policy = new BackupPolicyDto
+        {
+            Volume = BackupPolicy.Normalize(volume),
+            Stack = stack,
+            Repository = new BackupRepositoryDto
+            {
+                Location = Text("repository")?.TrimEnd('/') ?? "",
+                PasswordSecret = Secret("password-secret") ?? "",
+                AccessKeySecret = Secret("access-key-secret"),
+                SecretKeySecret = Secret("secret-key-secret"),
+                Region = Text("region"),
+                CaCertificates = Text(CertificatesKey) is { } source ? certificatesOf(source) : null,
+            },
+            // These are never omitted, because a manager would keep the stored values.
+            Command = command,
+            RestoreCommand = Command("restore-command"),
+            Members = Text("members") ?? "all",
+            Consistency = Text("consistency") ?? (command.Count > 0 ? "command" : "stop"),
+            MaxDowntime = Text("max-downtime") is null ? null : section.Duration("max-downtime"),
+            Schedule = Text("schedule"),
+            TimeZone = Text("time-zone"),
+            KeepLast = Count("keep-last"),
+            KeepHourly = Count("keep-hourly"),
+            KeepDaily = Count("keep-daily"),
+            KeepWeekly = Count("keep-weekly"),
+            KeepMonthly = Count("keep-monthly"),
+        };
+        section.Close();
+        if (policy.Repository is { Location: "" } or { PasswordSecret: "" })
+            section.Error("repository and password-secret are required");
+        return policy;
+    }
+
+    /// <summary>An empty value, as from an unset variable, counts as absent.</summary>
+    private string? Text(string key) => section.Text(key)?.Trim() is { Length: > 0 } text ? text : null;
+
+    private string? Secret(string key) => Text(key) is null ? null : secretOf(key);
+
+    private int Count(string key) => Text(key) is null ? 0 : int.CreateSaturating(section.Whole(key) ?? 0);
+
+    private IReadOnlyList<string> Command(string key) => section.Find(key) is YamlText
+        ? section.Read(key, text => ShellWords.Split(text).ToImmutableArray()) ?? []
+        : section.List(key) ?? [];
+}

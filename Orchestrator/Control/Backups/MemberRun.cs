@@ -1,0 +1,144 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>
+/// Chooses the member for the run of a slot template, whose volumes are replicas of the same data. The run holds no
+/// volume, because another member can take over. Pure; one instance for each decision.
+/// </summary>
+internal sealed class MemberRun(StateSnapshot state, BackupRun run)
+{
+    private const int MaxTriedMembers = 3;
+
+    /// <summary>Bounds the size of a run.</summary>
+    private const int MaxRecordedCopies = 100;
+
+    private readonly BackupMember _member = run.Member!;
+
+    /// <summary>The chosen member's copy, with the shared lineage; null if it is gone.</summary>
+    public Volume? Copy => Array.Find(Copies, copy => copy.PlainName == _member.Volume) is { } copy
+        ? copy with { Origin = _member.Lineage }
+        : null;
+
+    private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
+
+    /// <summary>The primary comes first: it has the newest data, and replication cannot cancel its dump.</summary>
+    private Candidate[] Running => field ??=
+    [
+        .. from copy in Copies
+           where state.Node(copy.NodeId) is { IsReady: true }
+           from task in VolumeHolds.UsersOf(state, copy)
+           where task is { Run: 0, Status.State: TaskState.Running, Desired: TaskState.Running }
+               && VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)
+           let isPrimary = task.Status.IsPrimary && Primaries.Of(state, task.ServiceId)?.Id == task.Id
+           orderby !isPrimary, copy.Meta.CreatedAt
+           select new Candidate(copy, task, isPrimary),
+    ];
+
+    private IEnumerable<Candidate> Ready =>
+        Running.Where(one => one.Task.Status.Serves && !_member.Failed.Contains(one.Copy.PlainName));
+
+    /// <summary>A folder may be local, so restic stays on one node while the member changes.</summary>
+    /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
+    public static NodeId? FolderNode(StateSnapshot state, string space, string volume, BackupRepository repository)
+    {
+        var last = new BackupCatalog(state).BackupsOf(space, volume).LastOrDefault(
+            one => one.Phase == BackupPhase.Succeeded && one.Settings.Repository.Location == repository.Location);
+        return repository.IsFolder && last?.NodeId is { } id && state.Node(id) is { IsReady: true } ? id : null;
+    }
+
+    /// <returns>the run with its member, and with the node that runs restic</returns>
+    /// <exception cref="BackupRunException">no member can run the command</exception>
+    public BackupRun Assign()
+    {
+        var copy = (run.IsRestore ? RestoreTarget() : Ready.FirstOrDefault() ?? throw NotReady(run.Volume)).Copy;
+        var repository = run.Settings.Repository;
+        // Unlike the primary's node, the first member's is found again when the runs were deleted.
+        var host = repository.IsFolder && _member.Failed.IsEmpty
+            ? Copies.First(one => state.Node(one.NodeId) is { IsReady: true })
+            : copy;
+        return run with
+        {
+            NodeId = run.NodeId
+                ?? FolderNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) ?? host.NodeId,
+            Member = _member with
+            {
+                Volume = copy.PlainName, Copies = [.. Copies.Take(MaxRecordedCopies).Select(one => one.Lineage)],
+            },
+        };
+    }
+
+    /// <exception cref="BackupRunException">the chosen member can no longer run the command</exception>
+    public Volume RequireCopy()
+    {
+        if (run.IsRestore && !IsChosen(RestoreTarget()))
+            throw BackupRunException.Conflict("another member became the primary: repeat the restore");
+        return run.IsRestore || Ready.Any(IsChosen) ? Copy! : throw NotReady(_member.Volume);
+    }
+
+    /// <returns>the backup in the phase in which it begins again; null if the step's result stands</returns>
+    public BackupRun? Retry(ResticResult result)
+    {
+        if (run.IsRestore || run.Phase == BackupPhase.Pruning || result.Error.Length == 0 || result.IsLocked
+            || result.Snapshot.Length > 0)
+            return null;
+        var again = (run with { Warning = "" }).Warned($"member {_member.Volume}: {result.Error}");
+        // A small dump of any other member may only show that this member has not caught up.
+        var isPrimaryEmptied = result.IsEmptied && Running.Any(one => IsChosen(one) && one.IsPrimary);
+        if (!isPrimaryEmptied && _member.Failed.Length + 1 < MaxTriedMembers && !Ready.All(IsChosen))
+            return again with
+            {
+                Phase = BackupPhase.Queued, NodeId = null,
+                Member = _member with { Failed = _member.Failed.Add(_member.Volume) },
+            };
+        return result.IsEmptied
+            ? again with { Phase = BackupPhase.Preparing, Member = _member with { Lineage = run.Id } }
+            : null;
+    }
+
+    /// <summary>The data starts a new lineage only if no running member is left from the last run.</summary>
+    public BackupRun WithLineage(SnapshotHistory history) => _member.Lineage.Length > 0
+        ? run
+        : run with { Member = _member with { Lineage = ContinuedLineage(history) ?? run.Id } };
+
+    private static BackupRunException NotReady(string volume) =>
+        BackupRunException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
+
+    private bool IsChosen(Candidate candidate) => candidate.Copy.PlainName == _member.Volume;
+
+    private string? ContinuedLineage(SnapshotHistory history)
+    {
+        var last = new BackupCatalog(state).Runs[run.Subject]
+            .Where(one => one is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
+            .MaxBy(one => one.PhaseStartedAt);
+        if (last is { Member: { } earlier })
+        {
+            var lineage = last.IsRestore ? last.Lineage : earlier.Lineage;
+            return Running.Any(one => earlier.Copies.Contains(one.Copy.Lineage)) ? lineage : null;
+        }
+        return history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
+            && Running.Any(one => one.Copy.Meta.CreatedAt <= newest.Time)
+                ? SnapshotNames.LineageOf(newest)
+                : null;
+    }
+
+    private Candidate RestoreTarget()
+    {
+        var probed = Running.Select(one => state.Service(one.Task.ServiceId)).OfType<Service>()
+            .FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
+        if (probed is null)
+        {
+            var wanted = _member.Volume.Length > 0 ? _member.Volume : run.Volume;
+            return Ready.FirstOrDefault(one => BackupPolicy.Matches(wanted, one.Copy.PlainName))
+                ?? throw NotReady(wanted);
+        }
+        return Array.Find(Running, one => one.IsPrimary) ?? throw BackupRunException.Conflict(
+            "a dump is restored through the primary, but no task passes the role probe: see "
+            + $"swarmnet service ps {probed.Spec.Name}{Namespaces.Flag(run.Namespace)}");
+    }
+
+    private sealed record Candidate(Volume Copy, ServiceTask Task, bool IsPrimary);
+}
