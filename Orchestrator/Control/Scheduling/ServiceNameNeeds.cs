@@ -6,22 +6,27 @@ namespace Orchestrator.Control.Scheduling;
 /// <summary>An older node would resolve a service name to a service of that name, or not at all. Pure.</summary>
 internal static class ServiceNameNeeds
 {
+    private const AgentAbilities SlotAbilities = AgentAbilities.ServiceNames | AgentAbilities.DataSafety;
+
     /// <param name="networks">of the task</param>
     public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
         var needs = AgentAbilities.None;
         if (networks.IsEmpty)
             return needs;
-        foreach (var name in state.Unscoped.All(StoredKinds.ServiceNames).Values)
+        var names = state.Unscoped.All(StoredKinds.ServiceNames);
+        // This runs for every waiting service, so the smaller table is scanned first.
+        if (state.Nodes.Count < names.Count && AllNodesHave(state, SlotAbilities))
+            return needs;
+        foreach (var name in names.Values)
             if (networks.Any(network => network.Id == name.Spec.Network))
                 needs |= Of(name.Spec);
-        return needs != AgentAbilities.None
-            && state.Nodes.Values.Any(node => !node.Description.Abilities.HasFlag(needs))
-            ? needs
-            : AgentAbilities.None;
+        return needs == AgentAbilities.None || AllNodesHave(state, needs) ? AgentAbilities.None : needs;
     }
 
-    public static AgentAbilities Of(ServiceNameSpec name) => name.Services.Any(SlotTargets.HasSlot)
-        ? AgentAbilities.ServiceNames | AgentAbilities.DataSafety
-        : AgentAbilities.ServiceNames;
+    public static AgentAbilities Of(ServiceNameSpec name) =>
+        name.Services.Any(SlotTargets.HasSlot) ? SlotAbilities : AgentAbilities.ServiceNames;
+
+    private static bool AllNodesHave(StateSnapshot state, AgentAbilities needs) =>
+        state.Nodes.Values.All(node => node.Description.Abilities.HasFlag(needs));
 }

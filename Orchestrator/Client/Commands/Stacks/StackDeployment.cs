@@ -13,6 +13,7 @@ internal sealed class StackDeployment
     private readonly List<StackRequests> _parts;
     private readonly Dictionary<StackRequest, NamespaceStep> _spaceOf = [];
     private readonly HashSet<NamespaceStep> _begun = [];
+    private readonly HashSet<NamespaceStep> _unchanged = [];
     private readonly List<StackRequest> _late = [];
     private IReadOnlyList<StackRequest> _requests;
     private bool _isOrdered;
@@ -121,9 +122,18 @@ internal sealed class StackDeployment
         }
     }
 
+    /// <summary>Remembers an unchanged namespace, because the check visits all of its objects.</summary>
+    private bool HasChanges(NamespaceStep space)
+    {
+        if (!_unchanged.Contains(space) && !space.Steps.IsEmpty)
+            return true;
+        _unchanged.Add(space);
+        return false;
+    }
+
     private async Task SendAsync(StackRequest request, CancellationToken ct)
     {
-        if (_spaceOf.TryGetValue(request, out var space) && space != _current && !space.Steps.IsEmpty)
+        if (_spaceOf.TryGetValue(request, out var space) && space != _current && HasChanges(space))
         {
             _current = space;
             if (_spaces.Count > 1)

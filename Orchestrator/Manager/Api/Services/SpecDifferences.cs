@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Services;
@@ -25,7 +26,8 @@ internal static class SpecDifferences
             .. FileDifferences.Between(state, before, after),
             .. PodDifferences.Between(state, before.Template, after.Template),
         ];
-        Compare("", TreeOf(before), TreeOf(after), changes);
+        if (!Canonical.Same(before, after))
+            Compare("", TreeOf(before), TreeOf(after), changes);
         return [.. changes.OrderBy(change => change.Field, StringComparer.Ordinal)];
     }
 
