@@ -83,6 +83,9 @@ internal sealed class NodeLoop
         if (DoWhatTheCoreWants())
             _context.Wake.Set();
         _applier.TakeSnapshotIfDue();
+        // A single manager sends no heartbeats, and wakeups are most of its CPU time when idle.
+        var leadsAlone = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
+        clock.WakeEvery(leadsAlone ? _options.Election / 2 : _options.Tick);
         _view.Show(_applier.Index, _leadership.Current);
         _reads.Complete(_applier.Index); // last: whoever waits for it sees the members of that index too
     }

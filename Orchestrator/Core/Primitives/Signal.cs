@@ -18,14 +18,9 @@ internal sealed class Signal(TimeProvider clock)
     {
         if (timeout <= TimeSpan.Zero || _channel.Reader.TryRead(out _))
             return;
-        using var timer = new CancellationTokenSource(LongWait.Capped(timeout), clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
-        try
-        {
-            await _channel.Reader.ReadAsync(either.Token);
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
-        }
+        // Not a cancellation, because an exception costs more than a whole step of an idle loop.
+        using var timer = clock.CreateTimer(
+            static signal => ((Signal)signal!).Set(), this, LongWait.Capped(timeout), Timeout.InfiniteTimeSpan);
+        await _channel.Reader.ReadAsync(ct);
     }
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.Executable.DaemonHost;
 using Orchestrator.NodeAgent.Networks.HelperProcess;
 using Orchestrator.NodeAgent.Runtime.Processes;
 
@@ -14,6 +15,8 @@ internal static class NetworkHelperProgram
 
         // A supervisor ignores this one; the helper ends by it.
         _ = LibC.signal(LibC.SIGTERM, LibC.SIG_DFL);
+        using var end = new CancellationTokenSource();
+        var trimming = IdleMemory.RunAsync(TimeProvider.System, end.Token);
         try
         {
             await Helper.RunAsync(arguments, ShimProcess.Silence);
@@ -23,6 +26,11 @@ internal static class NetworkHelperProgram
         {
             await Console.Error.WriteLineAsync(e.Message);
             return 1;
+        }
+        finally
+        {
+            await end.CancelAsync();
+            await trimming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

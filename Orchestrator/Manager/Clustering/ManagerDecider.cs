@@ -95,6 +95,11 @@ internal sealed record ManagerView
     /// <summary>Whether its node is there and is to be a manager.</summary>
     public bool IsWanted(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
+    /// <summary>Each node with the manager role is exactly one voter, and there are no other members.</summary>
+    public bool IsSettled() =>
+        Membership.Members.All(member => member.Votes && IsWanted(member) && !OthersOf(member).Any())
+        && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
+
     /// <summary>Other memberships of the same node: it has lost its disk and come back.</summary>
     public IEnumerable<Member> OthersOf(Member member) =>
         Membership.Members.Where(other => other.Node == member.Node && other.Id != member.Id);

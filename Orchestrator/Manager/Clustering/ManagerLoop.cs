@@ -15,6 +15,9 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     /// <summary>Looks this often: connections and progress of learners change without a sign.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A manager that has lost its data rejoins as a learner without a change to its node.</summary>
+    private static readonly NextStep Idle = new(TimeSpan.FromSeconds(2), new TableSet(Table.Nodes).IsAffectedBy);
+
     private readonly MembershipChanges _changes = new(node);
 
     private SortedMap<Node>? _settledRows;
@@ -23,7 +26,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
 
     /// <summary>Ends only when cancelled: with the leadership.</summary>
     public Task RunAsync(CancellationToken ct) =>
-        new WatchLoop("managers", store, node.Time, logger).RunAsync(StepAsync, ct);
+        new WatchLoop("managers", store, node.Time, logger) { Debounce = Period }.RunAsync(StepAsync, ct);
 
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
@@ -31,7 +34,9 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
         try
         {
             await DoAsync(ManagerDecider.Next(view), ct);
-            return await WriteAddressesAsync(view, ct) ? new(Period) : NextStep.Retry;
+            if (!await WriteAddressesAsync(view, ct))
+                return NextStep.Retry;
+            return view.IsSettled() ? Idle : new(Period);
         }
         catch (MembershipException e)
         {

@@ -196,20 +196,18 @@ internal sealed partial class Worker : IDisposable
                 LogWatchFailed(e);
             }
             await Task.Delay(RetryDelay, _agent.Clock, ct);
-            _sweep.Set();
+            Heed(new RuntimeEvent(null));
         }
     }
 
+    /// <summary>After lost events, every task is inspected: a listing does not show a restarted container.</summary>
     private void Heed(RuntimeEvent hint)
     {
-        if (hint.ContainerId is not { } container)
-        {
+        if (hint.ContainerId is null)
             _sweep.Set();
-            return;
-        }
         foreach (var runner in _runners.All())
         {
-            if (runner.View.Task.HasContainer(container))
+            if (hint.ContainerId is null || runner.View.Task.HasContainer(hint.ContainerId))
                 runner.Hint();
         }
     }

@@ -12,7 +12,7 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
     [
         ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "80000"),
         ("DOTNET_GCConserveMemory", "7"), ("DOTNET_TieredCompilation", "0"), ("DOTNET_TieredPGO", "0"),
-        ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
+        ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"), ("MALLOC_ARENA_MAX", "1"),
     ];
 
     /// <summary>
