@@ -28,10 +28,10 @@ internal sealed class ClientFlowsTests(string family, string client, string entr
     }
 
     [Test]
-    public async Task All_entries_of_a_removed_task_are_deleted()
+    public async Task Entries_of_a_removed_task_without_a_waiting_client_are_deleted()
     {
         var (icmp, echo) = family == "ipv4" ? ("icmp", 8) : ("icmpv6", 128);
-        await InsertTcpAsync(1, former, "ESTABLISHED");
+        await InsertTcpAsync(1, former, "CLOSE_WAIT");
         await InsertTcpAsync(2, former, "TIME_WAIT", "--orig-zone 3");
         await InsertAsync(former, $"-p udp {Ports(3)}");
         await InsertAsync(former, $"-p {icmp} --{icmp}-type {echo} --{icmp}-code 0 --{icmp}-id 4");
@@ -40,6 +40,24 @@ internal sealed class ClientFlowsTests(string family, string client, string entr
         await EndAsync(leaving: [], Former.Contains, redirected: []);
 
         Assert.That(await EntriesAsync(), Has.One.Items.And.All.Contains($"src={live} "));
+    }
+
+    [Test]
+    public async Task The_entry_of_a_client_that_ignores_all_challenges_is_deleted()
+    {
+        await InsertTcpAsync(1, former, "ESTABLISHED");
+        var flows = new ClientFlows(_lab.Programs, _lab.Router, TimeSpan.Zero, _clock);
+        HashSet<IPAddress> none = [];
+
+        for (var i = 0; i <= ResetSchedule.Attempts; i++)
+        {
+            Assert.That(await EntriesAsync(), Has.One.Items);
+            await flows.EndAsync(family, none, static _ => true, none, CancellationToken.None);
+            _clock.Advance(ResetSchedule.Interval);
+        }
+
+        Assert.That(await EntriesAsync(), Is.Empty);
+        Assert.That(flows.HasPendingResets, Is.False);
     }
 
     [Test]
@@ -101,8 +119,8 @@ internal sealed class ClientFlowsTests(string family, string client, string entr
 
     private Task<IReadOnlySet<IPAddress>> EndAsync(
         HashSet<IPAddress> leaving, Func<IPAddress, bool> isGone, HashSet<IPAddress> redirected) =>
-        new ClientFlows(_lab.Programs, _lab.Router, _clock)
-            .EndAsync(family, leaving, isGone, redirected, CancellationToken.None);
+        new ClientFlows(_lab.Programs, _lab.Router, TimeSpan.Zero, _clock)
+            .EndAsync(family, leaving, flow => isGone(flow.Server), redirected, CancellationToken.None);
 
     private Task<string> InsertTcpAsync(int port, string server, string state, string more = "") =>
         InsertAsync(server, $"-p tcp {Ports(port)} --state {state} {more}");

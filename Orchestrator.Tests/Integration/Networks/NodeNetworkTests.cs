@@ -141,10 +141,11 @@ public sealed class NodeNetworkTests
 
         await lab.CutAsync(web);
         await lab.TellAsync();
-        Assert.That(await lab.FlowsAsync(lab.Hosts[2]), Does.Not.Contain(web.Address), "its clients' ports are free again");
         Assert.That(await RouterLab.SayAsync(inside), Is.EqualTo(nameof(SocketError.ConnectionReset)));
         Assert.That(await RouterLab.SayAsync(published), Is.EqualTo(nameof(SocketError.ConnectionReset)));
         Assert.That(await RouterLab.AskAsync(client.Space, web.Address, 80), Is.EqualTo(Refused));
+        await Eventually.Get("its clients' ports are free again",
+            () => lab.FlowsAsync(lab.Hosts[2]), flows => !flows.Contains(web.Address, StringComparison.Ordinal));
 
         await lab.StartAsync(3, "web", RouterLab.Network);
         await AssertAnswer(client.Space, service.Address, 80, $"web.12 sees {client.Address}");

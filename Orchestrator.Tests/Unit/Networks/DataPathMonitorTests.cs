@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Leader.Networks;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Support.Sessions;
@@ -8,6 +9,27 @@ namespace Orchestrator.Tests.Unit.Networks;
 
 public sealed class DataPathMonitorTests
 {
+    [TestCase(true, "9")]
+    [TestCase(false, null)]
+    public async Task A_leader_without_a_router_probes_from_nodes_with_tasks(bool canProbe, string? expected)
+    {
+        var plane = NetworkedPlane.Create();
+        var web = plane.AddNetworkedService("web", publishes: true);
+        plane.AddNetworkedNode("empty", 1);
+        foreach (var (name, number) in new[] { ("isolated", 2), ("older", 3), ("working", 4) })
+        {
+            plane.AddNetworkedNode(name, number);
+            plane.AddNetworkedTask(web, $"t{number}", name);
+        }
+        var nodes = new ScriptedNodes((node, _, stream) => node.Value == "older" || !canProbe
+            ? throw new NodeStreamException("unknown request")
+            : ScriptedNodes.SendAsync(stream, new DataPathReport { Responding = node.Value == "working" ? [9] : [] }));
+
+        var responding = await new RemoteDataPathProbe(nodes, new FakeTimeProvider()).RunAsync(plane.State, [8, 9], CancellationToken.None);
+
+        Assert.That(responding is null ? null : string.Join(' ', responding), Is.EqualTo(expected));
+    }
+
     [Test]
     public async Task The_last_task_stays_in_the_load_balancer_while_the_data_path_of_its_node_responds()
     {

@@ -19,6 +19,7 @@ using Orchestrator.Manager.Leader.Autoscaling;
 using Orchestrator.Manager.Leader.Backups;
 using Orchestrator.Manager.Leader.Certificates;
 using Orchestrator.Manager.Leader.Images;
+using Orchestrator.Manager.Leader.Networks;
 using Orchestrator.Manager.Leader.Traffic;
 using Orchestrator.Manager.Leader.Volumes;
 using Orchestrator.Manager.Leader.Webhooks;
@@ -42,12 +43,16 @@ internal sealed class LeaderLoops
     private readonly HostContext _context;
     private volatile ControllerLoop? _autoscaler;
 
+    /// <summary>Set before the dispatcher runs.</summary>
+    private RemoteDataPathProbe? _remoteProbe;
+
     public LeaderLoops(
         Leadership leadership, StateStore store, RaftNode node, HistoryStore history, HostContext context)
     {
         (_leadership, _store, _node, _history, _context) = (leadership, store, node, history, context);
         _fenced = new FencedProposer(node, leadership);
         _proposer = new LevelGuard(store, _fenced);
+        var localProbe = new DataPathProbe(context.Time);
         Dispatcher = new Dispatcher(
             new DispatchingContext(store, _proposer, context.Time, context.Ids)
             {
@@ -64,7 +69,8 @@ internal sealed class LeaderLoops
                 Term = leadership.Term,
                 Plugins = context.Plugins,
                 Self = node.Status.Membership.Find(node.Status.Self)?.Node ?? "",
-                ProbeDataPaths = new DataPathProbe(context.Time).RunAsync,
+                ProbeDataPaths = async (nodes, ct) =>
+                    await localProbe.RunAsync(nodes, ct) ?? await _remoteProbe!.RunAsync(store.Current, nodes, ct),
                 Activate = service => _autoscaler?.Request(service.Value),
                 IsMember = id => ManagerRecognition.IsMember(node.Status, id),
             },
@@ -100,6 +106,7 @@ internal sealed class LeaderLoops
         }
         loops.Start("queries", queries.RunAsync);
         loops.Start("forecasts", forecasts.RunAsync);
+        _remoteProbe = new RemoteDataPathProbe(streams, _context.Time);
         loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", Keeper().RunAsync);
         loops.Start("level", Levels().RunAsync);

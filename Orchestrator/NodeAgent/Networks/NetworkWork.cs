@@ -100,7 +100,7 @@ internal sealed partial class NetworkWork : IDisposable
                 ProxyDirectory = settings.ProxyDirectory,
             },
             settings.Binary, TimeProvider.System);
-        _flows = new ClientFlows(programs, space.Path, TimeProvider.System);
+        _flows = new ClientFlows(programs, space.Path, settings.ResetDelay, TimeProvider.System);
         _udpFlows = new HostUdpFlows(programs, settings);
         _extraRoutes = new ExtraRoutes(programs, space.Path);
         Connector = new Connector(programs, space.Path, Environment.ProcessId);
@@ -131,6 +131,9 @@ internal sealed partial class NetworkWork : IDisposable
 
     /// <summary>Tasks may join: there is a helper for the router, and the host's firewall lets it work.</summary>
     internal bool IsKept => _kept == _made;
+
+    /// <summary>If true, call <see cref="ApplyAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
+    internal bool HasPendingResets => _done is not null && _flows.HasPendingResets;
 
     internal static async Task<NetworkWork> CreateAsync(
         NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
@@ -304,8 +307,10 @@ internal sealed partial class NetworkWork : IDisposable
         _former.ExceptWith(wanted.Chains.Keys);
         _former.UnionWith(change.FormerNetworks);
         await ResetChangedNamesAsync(wishes.View, ct);
-        if (HaveTasksLeft(wishes.View) || (look && redirected.Count > 0))
-            await MoveClientsAsync(wishes, wanted, redirected, ct);
+        var primaries = PrimaryRoutes.Moved(_rotation, wishes.View);
+        if (HaveTasksLeft(wishes.View) || primaries.Count > 0 || _flows.HasPendingResets
+            || (look && redirected.Count > 0))
+            await MoveClientsAsync(wishes, wanted, redirected, primaries, ct);
         else
             _rotation = wishes.View;
     }
@@ -353,8 +358,10 @@ internal sealed partial class NetworkWork : IDisposable
 
     /// <summary>Who has no connection yet with a task that gets no new clients any more goes to another one.</summary>
     /// <param name="redirected">addresses of former tasks, whose routes go with their last connection</param>
+    /// <param name="primaries">the new primary of each virtual address whose primary has changed</param>
     private async Task MoveClientsAsync(
-        NetworkWishes wishes, RouterState state, HashSet<IPAddress> redirected, CancellationToken ct)
+        NetworkWishes wishes, RouterState state, HashSet<IPAddress> redirected,
+        IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
         var view = wishes.View;
         var leaving = AddressesOf(view.Tasks.Values.Where(task => !task.Serves).SelectMany(task => task.Addresses));
@@ -366,6 +373,7 @@ internal sealed partial class NetworkWork : IDisposable
             })));
         var former = AddressesOf((_rotation ?? view).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected);
+        former.UnionWith(_flows.ScheduledServers);
         var unused = redirected.ToHashSet();
         redirected.ExceptWith(known);
 
@@ -376,11 +384,10 @@ internal sealed partial class NetworkWork : IDisposable
         try
         {
             foreach (var family in Conntrack.Families(_settings.HasIpv6))
-                unused.ExceptWith(await _flows.EndAsync(
-                    family, leaving,
-                    address => !known.Contains(address)
-                        && (former.Contains(address) || subnets.Any(subnet => subnet.Contains(address))),
-                    redirected, ct));
+            {
+                await _flows.RefuseOthersAsync(family, primaries, ct);
+                unused.ExceptWith(await _flows.EndAsync(family, leaving, IsGone, redirected, ct));
+            }
             _rotation = view;
         }
         catch (NetworkException e)
@@ -389,6 +396,11 @@ internal sealed partial class NetworkWork : IDisposable
         }
         if (unused.Count > 0)
             await TryAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
+
+        // A published port may lead to a task on a network that this node does not carry.
+        bool IsGone(Flow flow) => !known.Contains(flow.Server)
+            && (former.Contains(flow.Server) || subnets.Any(subnet => subnet.Contains(flow.Server))
+                || (flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsEntry(flow.Server)));
     }
 
     private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>

@@ -337,7 +337,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 failures++;
                 Refuse(e);
             }
-            await _signal.WaitAsync(failures == 0 ? _settings.Look : Retry.Delay(failures, 0), ct);
+            var pause = _work is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.Look;
+            await _signal.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
             await _hurry.WaitAsync(Gather, ct);
         }
     }

@@ -44,6 +44,9 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>Between two looks at what others may have changed on the host.</summary>
     public TimeSpan Look { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long a task must be absent from the routes before its idle clients are reset.</summary>
+    public TimeSpan ResetDelay { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>A <see cref="DnsTable"/>; several daemons of a machine do not meet.</summary>
     internal string NamesFile => Path.Combine(MemoryDirectory, $"names-{StableHash.Of(DataDirectory):x16}");
 

@@ -3,6 +3,7 @@ using Orchestrator.NodeAgent.Backups;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Images;
 using Orchestrator.NodeAgent.Logs;
+using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.TaskAccess;
@@ -19,6 +20,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
     private readonly ResticAgent _restic =
         new(agent.Runtime as IVolumeRuntime, agent.Options.DataDirectory, agent.Clock);
     private readonly VolumeTransferAgent _transfers = VolumeTransferAgent.Of(agent);
+    private readonly DataPathProbe _dataPaths = new(agent.Clock);
 
     public StreamHandler? For(StreamRequest request) => request switch
     {
@@ -49,6 +51,11 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         {
             foreach (var report in host.Inspect(query.Name))
                 await FrameStream.WriteFrameAsync(stream, report, ct);
+        }),
+        DataPathStreamRequest probe => OutputOnly(async (stream, ct) =>
+        {
+            if (await _dataPaths.RunAsync(probe.Nodes, ct) is { } responding)
+                await FrameStream.WriteFrameAsync(stream, new DataPathReport { Responding = [.. responding] }, ct);
         }),
         _ => null,
     };

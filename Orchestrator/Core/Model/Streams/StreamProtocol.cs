@@ -60,6 +60,7 @@ public enum InviteOutcome
 [Union(10, typeof(VolumeTransferStreamRequest))]
 [Union(11, typeof(ResticStreamRequest))]
 [Union(12, typeof(PluginStreamRequest))]
+[Union(13, typeof(DataPathStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

@@ -42,6 +42,25 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
                 socket.Delete(flow);
     }
 
+    /// <returns>the TCP connections that are established, or that only the client has closed</returns>
+    /// <exception cref="NetworkException">the kernel refuses</exception>
+    internal Flow[] AwaitingServer(Flow[] flows)
+    {
+        if (flows.Length == 0)
+            return [];
+        using var socket = new ConntrackSocket(space);
+        return Array.FindAll(flows, flow => flow.State == "ESTABLISHED"
+            || (flow.State is "FIN_WAIT" or "CLOSE_WAIT" && socket.HasClientClosedFirst(flow)));
+    }
+
+    /// <exception cref="NetworkException">the kernel refuses</exception>
+    internal void SetMark(IEnumerable<Flow> flows, uint mark)
+    {
+        using var socket = new ConntrackSocket(space);
+        foreach (var flow in flows)
+            socket.SetMark(flow, mark);
+    }
+
     /// <summary>Must not select TCP entries: see <see cref="ConntrackSocket"/>.</summary>
     /// <param name="selections">arguments of <c>conntrack -D</c>, separated by spaces</param>
     internal async Task DeleteMatchingAsync(string family, IEnumerable<string> selections, CancellationToken ct)

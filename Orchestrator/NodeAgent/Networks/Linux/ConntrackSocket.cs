@@ -1,9 +1,10 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
-/// <summary>Reads and deletes single conntrack entries over netlink, identified by their reply tuple.</summary>
+/// <summary>Reads, marks and deletes single conntrack entries over netlink, identified by their reply tuple.</summary>
 /// <remarks>
 /// <c>conntrack -D</c> lists the table and then deletes each match by its original tuple. A client that reuses its port
 /// in between has a new entry with that tuple, so the program cuts a live connection to another server. The entry's id
@@ -23,6 +24,7 @@ internal sealed class ConntrackSocket(string space) : IDisposable
     private const int AttributeHeaderLength = 4;
 
     // From linux/netfilter/nfnetlink_conntrack.h.
+    private const ushort UpdateMessage = 0x100;
     private const ushort GetMessage = 0x101;
     private const ushort DeleteMessage = 0x102;
     private const ushort ReplyTuple = 2;
@@ -38,7 +40,10 @@ internal sealed class ConntrackSocket(string space) : IDisposable
     private const ushort ProtocolInfo = 4;
     private const ushort TcpInfo = 1;
     private const ushort TcpState = 1;
+    private const ushort OriginalTcpFlags = 4;
+    private const ushort Mark = 8;
     private const byte SynSent = 1;
+    private const byte CloseInitiator = 4;
 
     /// <summary>Of <c>nlmsghdr</c> and <c>nfgenmsg</c>, which precede the attributes.</summary>
     private const int HeadersLength = HeaderLength + 4;
@@ -56,19 +61,31 @@ internal sealed class ConntrackSocket(string space) : IDisposable
 
     /// <returns>whether the entry exists and is in the TCP state <c>SYN_SENT</c></returns>
     /// <exception cref="NetworkException">the kernel refuses</exception>
-    internal bool IsUnanswered(Flow flow) =>
-        Find(Find(Find(Send(GetMessage, Request, flow), ProtocolInfo), TcpInfo), TcpState) is [SynSent];
+    internal bool IsUnanswered(Flow flow) => ReadTcp(flow, TcpState) is [SynSent];
+
+    /// <returns>whether the entry exists and its first FIN came from the client</returns>
+    /// <exception cref="NetworkException">the kernel refuses</exception>
+    internal bool HasClientClosedFirst(Flow flow) =>
+        ReadTcp(flow, OriginalTcpFlags) is [var flags, ..] && (flags & CloseInitiator) != 0;
+
+    /// <inheritdoc cref="Delete"/>
+    internal void SetMark(Flow flow, uint mark) => Send(
+        UpdateMessage, Request | Acknowledge, flow,
+        Attribute(Mark, BitConverter.GetBytes(IPAddress.HostToNetworkOrder((int)mark))));
 
     public void Dispose() => _netlink.Dispose();
 
+    private ReadOnlySpan<byte> ReadTcp(Flow flow, ushort attribute) =>
+        Find(Find(Find(Send(GetMessage, Request, flow), ProtocolInfo), TcpInfo), attribute);
+
     /// <returns>the attributes of the response; empty for an acknowledgement or a missing entry</returns>
-    private ReadOnlySpan<byte> Send(ushort type, ushort flags, Flow flow)
+    private ReadOnlySpan<byte> Send(ushort type, ushort flags, Flow flow, byte[]? changes = null)
     {
         int length;
         try
         {
             // The kernel queues its response, or an error, before the write returns.
-            _netlink.Write(Message(type, flags, flow));
+            _netlink.Write(Message(type, flags, flow, changes ?? []));
             length = _netlink.Read(_response);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -83,7 +100,7 @@ internal sealed class ConntrackSocket(string space) : IDisposable
 
     private static NetworkException Failed(string reason) => new($"cannot access a conntrack entry: {reason}");
 
-    private static byte[] Message(ushort type, ushort flags, Flow flow)
+    private static byte[] Message(ushort type, ushort flags, Flow flow, byte[] changes)
     {
         var (server, client) = (flow.ReplySource, flow.ReplyDestination);
         var isIpv6 = server.AddressFamily == AddressFamily.InterNetworkV6;
@@ -103,9 +120,9 @@ internal sealed class ConntrackSocket(string space) : IDisposable
         ]);
         return
         [
-            .. BitConverter.GetBytes(HeadersLength + tuple.Length), .. BitConverter.GetBytes(type),
+            .. BitConverter.GetBytes(HeadersLength + tuple.Length + changes.Length), .. BitConverter.GetBytes(type),
             .. BitConverter.GetBytes(flags), .. new byte[8], // sequence number and port id
-            isIpv6 ? Family6 : Family4, 0, 0, 0, .. tuple,
+            isIpv6 ? Family6 : Family4, 0, 0, 0, .. tuple, .. changes,
         ];
     }
 

@@ -16,6 +16,7 @@ internal static class NamespaceThread
     private const int StackBytes = 256 * 1024;
 
     private const int NetlinkFamily = 16;
+    private const int Ipv6Family = 10;
     private const int Icmp = 1;
 
     /// <param name="space">path of the namespace; empty: our own</param>
@@ -57,6 +58,13 @@ internal static class NamespaceThread
     /// <exception cref="NetworkException">it cannot be had there</exception>
     internal static Socket OpenSocket(string space, SocketType type) => new(
         new SafeSocketHandle(Open(space, LibC.AF_INET, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
+
+    /// <summary>A socket in that namespace that sends packets with their IP header, and receives nothing.</summary>
+    internal static Socket OpenRawIp(string space, AddressFamily family)
+    {
+        var domain = family == AddressFamily.InterNetwork ? LibC.AF_INET : Ipv6Family;
+        return new(new SafeSocketHandle(Open(space, domain, SocketType.Raw, (int)ProtocolType.Raw), ownsHandle: true));
+    }
 
     /// <summary>A netlink socket in that namespace. Each write and each read is one message.</summary>
     /// <param name="protocol">from <c>linux/netlink.h</c>; the default is rtnetlink</param>

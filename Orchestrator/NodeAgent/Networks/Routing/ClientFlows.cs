@@ -4,12 +4,12 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// What clients have with tasks that get no new ones any more. The kernel keeps to its first choice: over UDP for as
-/// long as a client sends from one port, over TCP until the task has answered, however often the client asks, and for
-/// days when a task ended without a word to its clients: whoever came from the same port again would be sent there.
+/// Ends the connections to tasks that are stopping or removed. A conntrack entry would keep sending its client to the
+/// same task, and a client that only waits for a response would never notice that the task's host has failed.
 /// </summary>
 /// <param name="space">path of the router's namespace</param>
-internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeProvider time)
+/// <param name="resetDelay">see <see cref="NodeNetworkSettings.ResetDelay"/></param>
+internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSpan resetDelay, TimeProvider time)
 {
     /// <summary>
     /// Whoever has no answer by then has lost a packet. To end what is just being answered would cut a connection.
@@ -19,18 +19,28 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimePr
     private const string Unanswered = "SYN_SENT";
 
     private readonly Conntrack _table = new(programs, space);
+    private readonly long _createdAt = time.GetTimestamp();
+
+    private readonly Dictionary<string, ResetSchedule> _resets =
+        Conntrack.Families(hasIpv6: true).ToDictionary(family => family, _ => new ResetSchedule(resetDelay));
+
+    /// <summary>If true, call <see cref="EndAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
+    internal bool HasPendingResets => _resets.Values.Any(schedule => schedule.IsPending);
+
+    /// <summary>The servers of the connections that have been scheduled for a reset.</summary>
+    internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
 
     /// <summary>Their clients are given other tasks with the next packet; established connections stay.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">tasks that still run</param>
-    /// <param name="isGone">whether a task's address is nobody's any more: then nothing stays</param>
+    /// <param name="isGone">whether the connection's task is removed; its entry is then deleted, after a reset</param>
     /// <param name="redirected">
     /// addresses of tasks that are gone, whose node may have given their clients to another task
     /// </param>
     /// <returns>those of <paramref name="redirected"/> that have open connections; these stay</returns>
     /// <exception cref="NetworkException">it cannot be known who has any</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
-        string family, IReadOnlySet<IPAddress> leaving, Func<IPAddress, bool> isGone,
+        string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isGone,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
         // An outside server may have an address from the subnet of a network that its client is not on.
@@ -43,16 +53,42 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimePr
         var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination)
                 && flow.State is Unanswered or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK")
             .Select(flow => flow.Server).ToHashSet();
-        var gone = flows.Select(flow => flow.Server).Except(inUse).Where(isGone).ToHashSet();
+        var gone = flows.Where(flow => flow.Mark == RouterRules.ResetMark
+            || (!inUse.Contains(flow.Server) && isGone(flow))).ToHashSet();
+
+        // A route does not prove that a connection still exists: the task's host may have rebooted.
+        var resets = _resets[family];
+        var waiting = _table.AwaitingServer(
+            Array.FindAll(flows, flow => gone.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
+        var due = resets.Advance(waiting, gone.Contains, time.GetElapsedTime(_createdAt));
         var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
-            family, [.. flows.Where(flow => gone.Contains(flow.Server)), .. moved.Where(flow => flow.IsUdp)], ct);
+            family, [.. gone.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);
+        ChallengeSegments.Send(space, due);
         if (Array.FindAll(moved, flow => flow.State == Unanswered) is { Length: > 0 } unanswered)
         {
             await Task.Delay(AnswerTime, time, ct);
             _table.DeleteUnanswered(unanswered);
         }
         return inUse;
+    }
+
+    /// <summary>
+    /// Refuses the connections through these virtual addresses to any other server. <see cref="EndAsync"/> then resets
+    /// them without a delay.
+    /// </summary>
+    /// <param name="servers">the only valid server of each virtual address</param>
+    /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
+    internal async Task RefuseOthersAsync(
+        string family, IReadOnlyDictionary<IPAddress, IPAddress> servers, CancellationToken ct)
+    {
+        if (servers.Count == 0)
+            return;
+        var flows = await _table.ListAsync(family, ct);
+        _table.SetMark(
+            flows.Where(flow => flow is { HasPorts: true, Mark: 0 }
+                && servers.TryGetValue(flow.Destination, out var server) && !flow.Server.Equals(server)),
+            RouterRules.ResetMark);
     }
 
     /// <summary>The next datagram to these virtual addresses or published ports follows the current rules.</summary>

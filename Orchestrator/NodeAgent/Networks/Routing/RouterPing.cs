@@ -91,7 +91,8 @@ internal static class RouterPing
             : null;
     }
 
-    private static ushort Checksum(ReadOnlySpan<byte> message)
+    /// <summary>The Internet checksum of RFC 1071.</summary>
+    internal static ushort Checksum(ReadOnlySpan<byte> message)
     {
         var sum = 0;
         for (var i = 0; i < message.Length; i += 2)

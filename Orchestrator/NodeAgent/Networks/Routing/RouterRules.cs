@@ -28,11 +28,17 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// </remarks>
 internal static class RouterRules
 {
+    /// <summary>The mark of a connection that entered the cluster through this node's host.</summary>
+    internal const uint ExternalMark = 0x10000;
+
     /// <summary>The mark of a connection from a task to an address outside the task's networks.</summary>
     internal const uint OutboundMark = 0x40000;
 
     /// <summary>Plus a node's number: the mark of a connection from a task of that node to a published port.</summary>
     internal const int CallerMark = 0x80000;
+
+    /// <summary>The mark of a connection that is refused although its server still has a route.</summary>
+    internal const uint ResetMark = 0x100000;
 
     /// <summary>Sets and maps of which <see cref="RouterState"/> says all that is in them.</summary>
     internal static readonly ImmutableArray<RuleSet> Sets =
@@ -124,6 +130,7 @@ internal static class RouterRules
           }
           chain gone { type filter hook forward priority filter;
             oifname "up0" meta mark != 0x20000 jump refuse
+            ct mark 0x100000 jump refuse
           }
           chain stray { type filter hook output priority filter;
             oifname "up0" ip saddr 169.254.0.0/18 ct direction original meta l4proto tcp reject with tcp reset

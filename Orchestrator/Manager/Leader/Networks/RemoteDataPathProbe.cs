@@ -1,0 +1,42 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Manager.Leader.Networks;
+
+/// <summary>Probes data paths from other nodes. A leader that runs no tasks may have no router to probe from.</summary>
+internal sealed class RemoteDataPathProbe(INodeStreams streams, TimeProvider time)
+{
+    /// <summary>More than one, so that a prober's own fault does not withdraw the routes to a working node.</summary>
+    private const int MaxProbers = 3;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <param name="nodes">node numbers</param>
+    /// <returns>those that responded to any prober; null if no node could probe</returns>
+    public async Task<IReadOnlySet<int>?> RunAsync(StateSnapshot state, ImmutableArray<int> nodes, CancellationToken ct)
+    {
+        var probers = state.Nodes.Values.Where(node => node.IsReady
+            && state.TasksOn(node.Id).Values.Any(task => !task.Addresses.IsEmpty && task.Status.Serves));
+        var results = await Task.WhenAll(probers.Take(MaxProbers).Select(node => TryProbeAsync(node.Id, nodes, ct)));
+        var reports = results.OfType<DataPathReport>().ToArray();
+        return reports.Length == 0 ? null : reports.SelectMany(report => report.Responding).ToHashSet();
+    }
+
+    private async Task<DataPathReport?> TryProbeAsync(NodeId prober, ImmutableArray<int> nodes, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(Timeout, time);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            var request = new DataPathStreamRequest { Nodes = nodes };
+            await using var stream = await streams.OpenAsync(prober, request, life.Token);
+            await stream.CompleteWritesAsync(life.Token);
+            return await FrameStream.ReadFrameAsync<DataPathReport>(stream, DataPathReport.MaxBytes, life.Token);
+        }
+        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
+            || (e is OperationCanceledException && !ct.IsCancellationRequested))
+        {
+            return null;
+        }
+    }
+}

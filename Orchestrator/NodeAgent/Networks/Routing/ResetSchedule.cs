@@ -1,0 +1,52 @@
+using System.Net;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>Decides when the clients of removed tasks get <see cref="ChallengeSegments"/>. Does no I/O.</summary>
+/// <param name="delay">a task that returns within this time keeps its idle connections</param>
+internal sealed class ResetSchedule(TimeSpan delay)
+{
+    internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Segments get lost, and older kernels send only about 1,000 challenge ACKs per second.</summary>
+    internal const int Attempts = 5;
+
+    private Dictionary<(IPEndPoint Server, IPEndPoint Client), Entry> _entries = [];
+
+    internal bool IsPending => _entries.Values.Any(entry => entry.IsRefused || entry.Sent < Attempts);
+
+    internal IEnumerable<IPAddress> Servers => _entries.Keys.Select(key => key.Server.Address);
+
+    internal bool Contains(Flow flow) => _entries.ContainsKey(KeyOf(flow));
+
+    /// <param name="waiting">open connections to tasks that are or were removed; all others are forgotten</param>
+    /// <param name="isRefused">whether the router resets the connection when its client sends</param>
+    /// <param name="now">of a monotonic clock</param>
+    /// <returns>the connections to challenge now</returns>
+    internal List<Flow> Advance(IEnumerable<Flow> waiting, Func<Flow, bool> isRefused, TimeSpan now)
+    {
+        var before = _entries;
+        _entries = [];
+        List<Flow> due = [];
+        foreach (var flow in waiting)
+        {
+            if (!before.TryGetValue(KeyOf(flow), out var entry) || entry.IsRefused != isRefused(flow))
+                entry = new Entry(isRefused(flow), now + delay, Sent: 0);
+            var isDue = now >= entry.DueAt || (flow.Mark == RouterRules.ResetMark && entry.Sent == 0);
+            if (isDue && entry.Sent < Attempts)
+            {
+                due.Add(flow);
+                entry = entry with { DueAt = now + Interval, Sent = entry.Sent + 1 };
+            }
+            else if (isDue && entry.IsRefused)
+                continue;
+            _entries[KeyOf(flow)] = entry;
+        }
+        return due;
+    }
+
+    private static (IPEndPoint Server, IPEndPoint Client) KeyOf(Flow flow) => (flow.ReplySource, flow.ReplyDestination);
+
+    private readonly record struct Entry(bool IsRefused, TimeSpan DueAt, int Sent);
+}
