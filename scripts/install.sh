@@ -11,9 +11,12 @@ unit_name=swarmnet.service
 
 usage() {
     cat <<TEXT
-usage: install.sh [--no-start] [BINARY]   Install or upgrade swarmnet. BINARY is a published "swarmnet" executable.
-                                          Default: the binary next to this script, or else a build from source.
+usage: install.sh [--no-start] [SOURCE]   Install or upgrade swarmnet as a service.
+       install.sh --client [SOURCE]       Install only the command, to manage other hosts.
        install.sh --uninstall [--purge]   Remove the service and the binary. --purge also deletes this node's data.
+
+SOURCE is the URL or folder of a release, whose checksum is verified, or a published "swarmnet" executable.
+Default: the release or binary next to this script, or else a build from source.
 TEXT
 }
 
@@ -35,7 +38,7 @@ reload() {
 }
 
 require_root() {
-    [ "$(id -u)" -eq 0 ] || fail "must run as root (try: sudo $0 $*)"
+    [ "$(id -u)" -eq 0 ] || fail "must run as root (try: sudo sh $0 $given)"
 }
 
 # Renamed into place: the running daemon and the supervisors of running tasks keep the old file until they end.
@@ -45,22 +48,66 @@ place() {
     target_file=$2
     mode=$3
     draft=$(mktemp "$target_file.XXXXXX") || fail "cannot write to $(dirname "$target_file")"
-    if cp "$source_file" "$draft" && chmod "$mode" "$draft" && mv -f "$draft" "$target_file"; then
-        return 0
-    fi
-    rm -f "$draft"
-    fail "cannot write $target_file"
+    { cp "$source_file" "$draft" && chmod "$mode" "$draft"; } || fail "cannot write $target_file"
+    # The copy is tried, because /tmp may forbid execution. Not with --version, which needs a daemon.
+    [ "$mode" != 0755 ] || "$draft" --help >/dev/null || fail "the binary does not run on this host: it may be built
+for another architecture or a newer C library. For older hosts, use scripts/publish.sh --managed"
+    mv -f "$draft" "$target_file" || fail "cannot write $target_file"
 }
 
-# The one of an unpacked archive; in a clone it is built.
+fetch() { # fetch FILE: from the release into the scratch folder
+    case $release in
+        https://* | http://*)
+            if command -v curl >/dev/null; then
+                curl -fsSL --proto-redir "=https,${release%%:*}" --connect-timeout 30 --speed-time 60 \
+                    -o "$scratch/$1" "$release/$1"
+            elif command -v wget >/dev/null; then
+                wget -nv -T 60 -t 2 -O "$scratch/$1" "$release/$1"
+            else
+                fail "a download needs curl or wget: install one, or name a folder with a copy of the release"
+            fi
+            ;;
+        *) cp "${release#file://}/$1" "$scratch/$1" ;;
+    esac || fail "cannot get $1 from the release; nothing was changed"
+}
+
+unpack_release() { # unpack_release URL|FOLDER: sets binary_path and unit
+    release=${1%/}
+    case $(uname -sm) in
+        'Linux x86_64') arch=amd64 ;;
+        'Linux aarch64') arch=arm64 ;;
+        *) fail "there is no binary for $(uname -sm); on macOS, install the release's .NET tool package" ;;
+    esac
+    case $release in
+        http://*) echo "install.sh: warning: over http://, checksums detect damage but not tampering" >&2 ;;
+    esac
+    scratch=$(mktemp -d)
+    fetch SHA256SUMS
+    entry=$(grep -Ex "[0-9a-f]{64}  swarmnet-[0-9A-Za-z.-]+-linux-$arch\\.tar\\.gz" "$scratch/SHA256SUMS") ||
+        fail "SHA256SUMS lists no archive for $arch; nothing was changed"
+    [ "$(echo "$entry" | wc -l)" = 1 ] || fail "SHA256SUMS lists several archives for $arch; nothing was changed"
+    archive=${entry##* }
+    fetch "$archive"
+    [ "$(cd "$scratch" && sha256sum "$archive")" = "$entry" ] ||
+        fail "the checksum of $archive differs from the one in SHA256SUMS; nothing was changed"
+    tar -xzf "$scratch/$archive" -C "$scratch" --strip-components 1 || fail "cannot unpack $archive"
+    binary_path=$scratch/swarmnet
+    unit=$scratch/systemd/$unit_name
+}
+
+# The default source: an unpacked archive, a release, or a build of the clone.
 find_binary() {
     if [ -f "$here/swarmnet" ]; then
         binary_path=$here/swarmnet
         return 0
     fi
-    [ -x "$here/publish.sh" ] || { usage >&2; fail "no binary found: specify BINARY"; }
+    if [ -f "$here/SHA256SUMS" ]; then
+        binary_path=$here
+        return 0
+    fi
+    [ -x "$here/publish.sh" ] || { usage >&2; fail "specify the URL or folder of a release"; }
     command -v dotnet >/dev/null 2>&1 || fail "building requires the .NET 10 SDK, but dotnet was not found: install the SDK
-(https://dotnet.microsoft.com/download), or specify a binary that was built elsewhere"
+(https://dotnet.microsoft.com/download), or specify the URL or folder of a release"
     # The build cache stays in the clone, so that it is removed with it.
     status=0
     XDG_CACHE_HOME=$here/../artifacts/cache "$here/publish.sh" || status=$?
@@ -91,19 +138,26 @@ keep_output() { # keep_output FILE COMMAND...: what the command prints
     echo "install.sh: warning: could not install $target" >&2
 }
 
-install_all() {
-    binary=$1
-    unit=$here/systemd/$unit_name
-    [ -f "$binary" ] || fail "$binary does not exist; build it with scripts/publish.sh"
-    [ -r "$unit" ] || fail "cannot read the unit file $unit"
-    chmod +x "$binary" 2>/dev/null || true
-    # Not --version: that asks the daemon too, which a new host does not have.
-    "$binary" --help >/dev/null 2>&1 || fail "$binary does not run on this host: it may be built for another architecture or a newer C library. For older hosts, use scripts/publish.sh --managed"
-
-    mkdir -p "$bin_dir" "$unit_dir"
-    place "$binary" "$bin_dir/swarmnet" 0755
-    place "$unit" "$unit_dir/$unit_name" 0644
+install_binary() {
+    [ -f "$binary_path" ] || fail "$binary_path does not exist; specify a release, or a binary from scripts/publish.sh"
+    mkdir -p "$bin_dir"
+    place "$binary_path" "$bin_dir/swarmnet" 0755
     describe
+}
+
+install_client() {
+    if grep -qsF "ExecStart=$bin_dir/swarmnet " "$unit_dir/$unit_name"; then
+        fail "this host runs $bin_dir/swarmnet as a service; omit --client to upgrade it"
+    fi
+    install_binary
+    echo "installed $bin_dir/swarmnet"
+}
+
+install_all() {
+    [ -r "$unit" ] || fail "cannot read the unit file $unit; specify the URL or folder of a release"
+    install_binary
+    mkdir -p "$unit_dir"
+    place "$unit" "$unit_dir/$unit_name" 0644
     echo "installed $bin_dir/swarmnet and $unit_dir/$unit_name"
     reload
     if ! has_systemd; then
@@ -144,11 +198,19 @@ uninstall_all() {
 action=install
 start=yes
 purge=no
+client=no
 binary_path=
+unit=$here/systemd/$unit_name
+scratch=
+draft=
+trap 'rm -rf "$scratch" "$draft"' EXIT
+trap 'exit 1' HUP INT TERM
+given=$*
 while [ $# -gt 0 ]; do
     case $1 in
         --uninstall) action=uninstall ;;
         --purge) purge=yes ;;
+        --client) client=yes ;;
         --no-start) start=no ;;
         -h | --help)
             usage
@@ -156,7 +218,7 @@ while [ $# -gt 0 ]; do
             ;;
         -*) usage >&2; fail "unknown option $1" ;;
         *)
-            [ -z "$binary_path" ] || fail "only one binary can be specified; unexpected argument: $1"
+            [ -z "$binary_path" ] || fail "only one source can be specified; unexpected argument: $1"
             binary_path=$1
             ;;
     esac
@@ -164,12 +226,17 @@ while [ $# -gt 0 ]; do
 done
 
 if [ "$action" = uninstall ]; then
-    [ -z "$binary_path" ] || fail "--uninstall does not accept a binary"
-    require_root --uninstall
+    [ -z "$binary_path" ] || fail "--uninstall does not accept a source"
+    [ "$client" = no ] || fail "--uninstall removes the service too, so it does not accept --client"
+    require_root
     uninstall_all
 else
     [ "$purge" = no ] || fail "--purge requires --uninstall"
-    require_root "$binary_path"
+    { [ "$client" = yes ] && [ -w "$bin_dir" ]; } || require_root
     [ -n "$binary_path" ] || find_binary
-    install_all "$binary_path"
+    case $binary_path in
+        *://*) unpack_release "$binary_path" ;;
+        *) [ ! -d "$binary_path" ] || unpack_release "$binary_path" ;;
+    esac
+    if [ "$client" = yes ]; then install_client; else install_all; fi
 fi

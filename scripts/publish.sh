@@ -63,7 +63,7 @@ if [ "$arch" != "$own" ]; then
   mkdir -p artifacts
   printf '#!/bin/bash\nexec %s "${@/#--target=*/-pipe}"\n' "$compilers" >"$linker"
   chmod +x "$linker"
-  other=("-p:CppCompilerAndLinker=$linker" "-p:ObjCopyName=${compilers%gcc}objcopy")
+  other=("-p:CppCompilerAndLinker=$linker")
 fi
 scripts/packaging/cached-publish.sh $output/swarmnet "artifacts/assets-$arch.json" "$compilers" \
   -r "linux-${arch/amd64/x64}" $managed "${other[@]}"

@@ -5,7 +5,7 @@
 #   cached-publish.sh BINARY ASSETS COMPILERS ARG...
 #
 # Writes the file BINARY, and NuGet's list of its packages to ASSETS. COMPILERS names the C compilers that may link it.
-# ARG... goes to `dotnet publish`.
+# ARG... goes to `dotnet publish`. The symbol table of a native binary goes to BINARY.dbg.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
@@ -27,10 +27,23 @@ list_inputs() {
 
 input_hash() { list_inputs | sha256sum | cut -c -32; }
 
-deliver() { install -D "$1/swarmnet" "$binary" && cp "$1/project.assets.json" "$assets"; }
+deliver() {
+  rm -f "$binary.dbg"
+  install -D "$1/swarmnet" "$binary" && cp "$1/project.assets.json" "$assets" || return
+  [[ ! -e $1/swarmnet.dbg ]] || install -m 644 "$1/swarmnet.dbg" "$binary.dbg"
+}
+
+# The SDK writes a symbol file only together with line numbers, which slow the compiler down.
+split_symbols() {
+  local objcopy=objcopy
+  [[ $compilers != *-gcc ]] || objcopy=${compilers%gcc}objcopy
+  "$objcopy" --only-keep-debug "$work/swarmnet" "$work/swarmnet.dbg"
+  "$objcopy" --strip-unneeded "$work/swarmnet"
+  products+=("$work/swarmnet.dbg")
+}
 
 store() { # The rename hides a partial entry from other clones.
-  install -D -t "$cache/$key.$$" "$work"/{swarmnet,project.assets.json} || return
+  install -D -t "$cache/$key.$$" "${products[@]}" || return
   mv -T "$cache/$key.$$" "$cache/$key" || rm -rf "${cache:?}/$key.$$"
   find "$cache" -mindepth 1 -maxdepth 1 -printf '%T@ %p\n' | sort -rn | sed "1,${kept}d; s/^[^ ]* //" |
     xargs -r -d '\n' rm -rf
@@ -52,6 +65,8 @@ DOTNET_GCDynamicAdaptationMode=0 DOTNET_GCgen0size=10000000 DOTNET_gcConcurrent=
   dotnet publish $project -c Release -o "$work" -v q -p:BuildProjectReferences=false \
   "-p:CustomAfterDirectoryBuildProps=$PWD/scripts/packaging/publish.props" "${arguments[@]}"
 cp $project/obj/publish/project.assets.json "$work"
+products=("$work"/{swarmnet,project.assets.json})
+[[ ${arguments[*]} == *PublishAot=false* ]] || split_symbols
 deliver "$work"
 if [[ $(input_hash) == "$key" ]]; then # otherwise a source changed during the build
   store || echo "publish.sh: cannot write to $cache; the next run will compile again" >&2

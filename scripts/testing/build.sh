@@ -20,4 +20,5 @@ rm -f "$stamp" # a failed build may lack a package, so the next one restores
 # Concurrent builds would write the same files. The compiler server outlives the build and must not inherit the lock.
 mkdir -p artifacts
 flock --close artifacts/build.lock dotnet build "$project" -c Release -v q "${options[@]}"
+mkdir -p "${stamp%/*}"
 echo "$inputs" >"$stamp"

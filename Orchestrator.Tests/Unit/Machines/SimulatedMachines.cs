@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using System.Threading.Channels;
 using Orchestrator.Client.Commands.Machines;
+using Orchestrator.Client.Transport;
 using Orchestrator.Contracts;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Support.Contexts;
@@ -67,7 +68,7 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
 {
     public const string UnlockKey = "SWMKEY-1-secret";
 
-    private static readonly byte[] Executable = ExecutableFor(62, "2.34", 1 << 20);
+    public static readonly byte[] Executable = ExecutableFor(62, "2.34", 1 << 20);
 
     private readonly Lock _lock = new();
     private readonly string _binary;
@@ -120,7 +121,10 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
     }
 
     public Task<CliOutcome> RunAsync(string line) => CliRun.RunAsync(
-        context => Home.Apply(context) with { Clock = this, StartSsh = Connect, PathExists = _ => false },
+        context => Home.Apply(context) with
+        {
+            Clock = this, StartSsh = Connect, PathExists = _ => false, ReadFile = File.ReadAllBytes, Download = HttpDownload.GetAsync,
+        },
         [.. line.Replace("BINARY", $"--binary={_binary}", StringComparison.Ordinal).Split(' ')]);
 
     public void Dispose() => Home.Dispose();

@@ -8,14 +8,14 @@ namespace Orchestrator.Tests.Unit.Rules;
 public sealed class CommandIsolationTests
 {
     /// <summary>Only the context of a real process leads to these files.</summary>
-    private const string Adapters = "Browser|CredentialHelper|LocalDocker|OutputFile|PrivateFolder|SecretFile|SecretPrompt|SshStream";
+    private const string Adapters = "Browser|CredentialHelper|HttpDownload|LocalDocker|OutputFile|PrivateFolder|SecretFile|SecretPrompt|SshStream";
 
     [TestCase(
-        $@"(ChildProcess|LibC|Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"
+        $@"(ChildProcess|LibC|Posix|Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"
         + @"|Path\.(Exists|GetTemp\w+)|(Directory|Drive|File|ProcessStart)Info|FileStream|FileSystemWatcher|(Dll|Library)Import|WithHostPaths|new PrivateFolder",
         $"CliContext|{Adapters}", TestName = "Only_adapters_use_files_environment_and_processes")]
-    [TestCase("Socket|(Tcp|Udp|Http|Registry)Client|ClientWebSocket|HttpClientHandler|SocketsHttpHandler", "ApiConnection",
-        TestName = "Only_the_API_connection_uses_the_network")]
+    [TestCase("Socket|(Tcp|Udp|Http|Registry)Client|ClientWebSocket|HttpClientHandler|SocketsHttpHandler", "ApiConnection|HttpDownload",
+        TestName = "Only_the_API_connection_and_downloads_use_the_network")]
     [TestCase(@"ApiAddress\.Parse|new ApiAddress|Decorate|FixedAddress", "AddressSelection|ApiAddress|ApiConnection|CliApplication|ClusterContext",
         TestName = "Only_the_global_options_choose_the_daemon")]
     [TestCase("OfProcess|new CliContext", "CliApplication|CliContext", TestName = "Only_the_entry_point_creates_a_context")]

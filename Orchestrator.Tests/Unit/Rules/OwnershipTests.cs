@@ -15,7 +15,7 @@ public sealed class OwnershipTests
 
     private static readonly Dictionary<string, string[]> Owners = new()
     {
-        ["Console"] = ["Client/CommandLine", "Executable"],
+        ["Console"] = ["Client/CommandLine", "Core/Primitives/Tunnels/LocalTerminal.cs", "Executable", "Tool"],
         ["Environment"] = ["Client", "Executable", "NodeAgent/Runtime", "NodeAgent/Networks", "NodeAgent/Gateway", "NodeAgent/Backups/Restic", Lego],
         ["File"] = FileOwners,
         ["Directory"] = FileOwners,

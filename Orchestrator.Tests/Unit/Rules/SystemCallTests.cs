@@ -6,7 +6,7 @@ public sealed class SystemCallTests
 {
     [Test]
     public void Only_LibC_imports_native_functions() => Assert.That(
-        FilesWith(@"\b(Library|Dll)Import(Attribute)?\("), Is.Not.Empty.And.All.Contains("/Linux/LibC."));
+        FilesWith(@"\b(Library|Dll)Import(Attribute)?\("), Is.Not.Empty.And.All.Match(@"/Linux/(LibC|Posix)\."));
 
     [Test]
     public void Only_ChildProcess_starts_a_Process() => Assert.That(

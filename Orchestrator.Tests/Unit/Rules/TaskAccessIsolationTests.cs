@@ -10,7 +10,7 @@ public sealed class TaskAccessIsolationTests
     {
         // CliContext is the adapter, and CommandIsolationTests covers who may enable it.
         var users = SourceTree.Product.Where(file => file.IsIn("Client") && Path.GetFileName(file.Path) != "CliContext.cs" && Regex.IsMatch(
-            file.Text, @"\b(Archive(Packer|Unpacker)|FileCalls|LocalTerminal|PortListener|SignalQueue|new DescriptorStream)\b")).ToList();
+            file.Text, @"\b(Archive(Packer|Unpacker)|FileCalls|PortableFiles|LocalTerminal|PortListener|SignalQueue|new DescriptorStream)\b")).ToList();
         Assert.That(users, Is.Not.Empty);
         Assert.That(
             users.Where(file => !file.Text.Contains("TaskAccessCommands.InOwnProcess(RunAsync)", StringComparison.Ordinal))

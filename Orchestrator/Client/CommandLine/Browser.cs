@@ -17,10 +17,8 @@ internal static class Browser
     /// <returns>false where there is no screen, or nothing that opens files</returns>
     public static bool Open(string address)
     {
-        var folder = Environment.GetEnvironmentVariable("XDG_RUNTIME_DIR");
-        if (string.IsNullOrEmpty(folder)
-            || (Environment.GetEnvironmentVariable("DISPLAY") ?? Environment.GetEnvironmentVariable("WAYLAND_DISPLAY"))
-                is null or "")
+        var folder = PrivateDirectory();
+        if (string.IsNullOrEmpty(folder))
             return false;
         var path = Path.Combine(folder, "swarmnet", "page.html");
         var target = WebUtility.HtmlEncode(address);
@@ -32,7 +30,8 @@ internal static class Browser
             // The browser may live longer than this command, and must not write to a terminal or a pipe of ours.
             using var shell = ChildProcess.Start(new ProcessStartInfo("/bin/sh",
             [
-                "-c", "command -v xdg-open >/dev/null && { xdg-open \"$0\" </dev/null >/dev/null 2>&1 & }", path,
+                "-c", "command -v $1 >/dev/null && { $1 \"$0\" </dev/null >/dev/null 2>&1 & }", path,
+                OperatingSystem.IsMacOS() ? "open" : "xdg-open",
             ]));
             shell.WaitForExitAsync(CancellationToken.None).GetAwaiter().GetResult();
             return shell.ExitCode == 0;
@@ -41,5 +40,15 @@ internal static class Browser
         {
             return false;
         }
+    }
+
+    /// <returns>null without a screen</returns>
+    private static string? PrivateDirectory()
+    {
+        if (OperatingSystem.IsMacOS())
+            return Environment.GetEnvironmentVariable("TMPDIR");
+        var screen =
+            Environment.GetEnvironmentVariable("DISPLAY") ?? Environment.GetEnvironmentVariable("WAYLAND_DISPLAY");
+        return string.IsNullOrEmpty(screen) ? null : Environment.GetEnvironmentVariable("XDG_RUNTIME_DIR");
     }
 }

@@ -62,6 +62,10 @@ public sealed record CliContext
     internal Func<IReadOnlyList<string>, Stream> StartSsh { get; init; } = _ =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: ssh");
 
+    /// <inheritdoc cref="HttpDownload.GetAsync"/>
+    internal Func<Uri, CancellationToken, Task<byte[]>> Download { get; init; } = (_, _) =>
+        throw new CliException(ExitCode.Failed, "this command is not allowed to download files");
+
     internal Func<string, PrivateFolder> OpenFolder { get; private init; } = path =>
         throw new CliException(ExitCode.Failed, $"this command is not allowed to use files: {path}");
 
@@ -149,6 +153,7 @@ public sealed record CliContext
             CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),
         RunDocker = LocalDocker.RunAsync,
         StartSsh = SshStream.Start,
+        Download = HttpDownload.GetAsync,
         OpenInput = Console.OpenStandardInput,
         OpenOutput = Console.OpenStandardOutput,
         OpenErrorOutput = Console.OpenStandardError,
@@ -167,7 +172,7 @@ public sealed record CliContext
         CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
         OpenFolder = path => new PrivateFolder(path),
         PathExists = Path.Exists,
-        Examine = FileCalls.Stat,
+        Examine = PortableFiles.Stat,
         ReadLink = path => new FileInfo(path).LinkTarget,
         IsOnSharedFileSystem = IsShared,
         ListFolder = path => Directory.Exists(path)

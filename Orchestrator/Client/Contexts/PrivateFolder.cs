@@ -1,4 +1,5 @@
 using Orchestrator.Client.Credentials;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Client.Contexts;
 
@@ -6,7 +7,6 @@ namespace Orchestrator.Client.Contexts;
 internal sealed class PrivateFolder(string folder)
 {
     private const UnixFileMode ReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const int WouldBlock = 11;
 
     public string PathOf(string name) => Path.Combine(folder, name);
 
@@ -33,7 +33,7 @@ internal sealed class PrivateFolder(string folder)
                 UnixCreateMode = ReadWrite,
             });
         }
-        catch (IOException e) when (e.HResult == WouldBlock)
+        catch (IOException e) when (e.HResult == Errno.EAGAIN)
         {
             return null;
         }

@@ -1,9 +1,11 @@
+using System.Runtime.Versioning;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>Reads the installed plugins. Nothing is cached, so files may change while the daemon runs.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class PluginDirectory(string root)
 {
     public const int MaxPlugins = 64;

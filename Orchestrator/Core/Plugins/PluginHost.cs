@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.Versioning;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Model;
 using Orchestrator.Core.Primitives;
@@ -9,6 +10,7 @@ namespace Orchestrator.Core.Plugins;
 /// Owns one <see cref="PluginRunner"/> for each plugin that this daemon is meant to run. It has no loop of its own,
 /// and no method but the calls waits for a plugin.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILogger log) : IPlugins, IAsyncDisposable
 {
     private readonly PluginDirectory _directory = new(options.PluginDirectory);

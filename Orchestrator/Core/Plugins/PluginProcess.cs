@@ -1,9 +1,11 @@
 using System.Diagnostics;
+using System.Runtime.Versioning;
 using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>One run of a plugin's program, in a session and process group of its own.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class PluginProcess : IDisposable
 {
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Runtime.Versioning;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Model;
@@ -8,6 +9,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>Keeps one plugin running with one version of its settings, until it is stopped.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed partial class PluginRunner : IAsyncDisposable
 {
     private readonly PluginHostOptions _options;

@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Core.Primitives.Archives;
@@ -6,6 +7,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>The place for one process's socket, in a directory that only the daemon's user can enter.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class PluginSocket : IDisposable
 {
     private const int MaxPathBytes = 107;

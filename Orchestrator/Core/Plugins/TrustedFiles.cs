@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Core.Primitives.Linux;
 
@@ -7,6 +8,7 @@ namespace Orchestrator.Core.Plugins;
 /// Checks that only root and the daemon's user can change or replace files. A plugin runs as the daemon's user, so any
 /// other writer could become that user.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal static class TrustedFiles
 {
     private const int MaxLinks = 40;

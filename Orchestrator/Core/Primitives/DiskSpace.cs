@@ -1,9 +1,11 @@
+using System.Runtime.Versioning;
 using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>The capacity of a file system, without the reserve that only root may use.</summary>
 /// <param name="TotalInodes">0 for a file system that allocates inodes dynamically</param>
+[SupportedOSPlatform("linux")]
 public readonly record struct DiskSpace(long TotalBytes, long FreeBytes, long TotalInodes, long FreeInodes)
 {
     /// <returns>null if the path does not exist or its file system reports no size</returns>

@@ -26,7 +26,7 @@ public static class DurableFile
         }))
         {
             file.Write(content);
-            Check(LibC.fsync(file.SafeFileHandle), temporary);
+            Check(Posix.fsync(file.SafeFileHandle), temporary);
         }
         File.Move(temporary, path, overwrite: true);
         FlushDirectory(Path.GetDirectoryName(path)!);
@@ -38,7 +38,7 @@ public static class DurableFile
     public static void Publish(FileStream written, string path, bool overwrite)
     {
         written.Flush();
-        Check(LibC.fsync(written.SafeFileHandle), written.Name);
+        Check(Posix.fsync(written.SafeFileHandle), written.Name);
         File.Move(written.Name, path, overwrite);
         FlushDirectory(Path.GetDirectoryName(path)!);
     }
@@ -55,8 +55,10 @@ public static class DurableFile
     /// <summary>Makes names that were added to or removed from the directory durable.</summary>
     public static void FlushDirectory(string path)
     {
+        if (!OperatingSystem.IsLinux())
+            return; // only the client runs there, and its files are still replaced atomically
         using var directory = LibC.open(path, LibC.O_RDONLY | LibC.O_CLOEXEC);
-        Check(directory.IsInvalid ? -1 : LibC.fsync(directory), path);
+        Check(directory.IsInvalid ? -1 : Posix.fsync(directory), path);
     }
 
     private static void Check(int result, string path)

@@ -55,7 +55,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         RandomAccess.Write(lease.Handle, entry.Content, 0);
         RandomAccess.SetLength(lease.Handle, entry.Content.Length);
         file!.ChangeMode(entry.Mode);
-        Check(LibC.fsync(lease.Handle), entry);
+        Check(Posix.fsync(lease.Handle), entry);
         return true;
     }
 
@@ -148,7 +148,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         using var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write);
         File.SetUnixFileMode(file, entry.Mode);
         RandomAccess.Write(file, entry.Content, 0);
-        Check(LibC.fsync(file), entry);
+        Check(Posix.fsync(file), entry);
     }
 
     private static string PathIn(VolumeEntry parent, BundleEntry entry) =>

@@ -56,7 +56,7 @@ internal sealed class PosixDisk : ILogDisk
     public void FlushDirectory(string path)
     {
         using var directory = LibC.open(path, LibC.O_RDONLY | LibC.O_DIRECTORY | LibC.O_CLOEXEC, 0);
-        if (directory.IsInvalid || LibC.fsync(directory) != 0)
+        if (directory.IsInvalid || Posix.fsync(directory) != 0)
             throw FlushFailed(path);
     }
 

@@ -21,7 +21,8 @@ internal sealed record Installation(MachineBinary Binary, bool Copies, string? U
         if (binaries.FirstOrDefault(binary => binary.Architecture == facts.Architecture) is not { } binary)
         {
             problems.Add(facts.Architecture is "amd64" or "arm64"
-                ? $"The host is {facts.Architecture} and needs its own binary. Build it with \"scripts/publish.sh "
+                ? $"The host is {facts.Architecture} and needs its own binary. Name a release that has one with "
+                    + $"{MachineRelease.FlagName} URL|FOLDER. Or build it with \"scripts/publish.sh "
                     + $"--arch {facts.Architecture}\", and add {MachineBinary.FlagName} FILE for each architecture."
                 : $"The host is {facts.Architecture}, but swarmnet runs only on amd64 and arm64.");
             return null;

@@ -39,7 +39,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
             Flag.Text(NewCluster, "Create a cluster with a context of this name, whatever is selected", "name"),
             Flag.Switch(NoContext, "Create no context, and give the ssh account no access to the daemon"),
             Flag.Text(Advertise, "Subnet, interface or IP address that selects each host's cluster address", "subnet"),
-            MachineCommands.BinaryFlag(), .. MachineCommands.CommonFlags(),
+            .. BinarySource.Flags(), .. MachineCommands.CommonFlags(),
         ],
     };
 
@@ -51,15 +51,16 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
             && !IPNetwork.TryParse(text, out _))
             throw CliException.Usage($"{Advertise} {text} is not a valid subnet, such as 10.0.1.0/24");
         using var group = new MachineGroup(run, run.Arguments.Select(MachineCommands.ParseHost));
-        await new MachineAdd(run, group).AddAsync(MachineBinary.Load(run), ct);
+        await new MachineAdd(run, group).AddAsync(new BinarySource(run), ct);
         group.ThrowIfFailed("Fix the errors above and run the same command again; finished steps are skipped.");
         return ExitCode.Ok;
     }
 
-    private async Task AddAsync(IReadOnlyList<MachineBinary> binaries, CancellationToken ct)
+    private async Task AddAsync(BinarySource source, CancellationToken ct)
     {
         var selected = run.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(run, ct);
         await group.ConnectAsync(ct);
+        var binaries = await source.LoadAsync(group, ct);
         var manager = selected is not null ? null : group.All.Take(run.Has(NewCluster) ? 1 : group.All.Count)
             .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
         // Never a later host: if the first is only unreachable, that would create a second cluster.

@@ -22,24 +22,33 @@ internal sealed record MachineBinary(ReadOnlyMemory<byte> Content, string Digest
         {
             try
             {
+                if (paths.Count == 0 && !OperatingSystem.IsLinux())
+                    throw new FormatException("it is not a Linux executable");
                 using var file = run.Context.OpenFile(Path.GetFullPath(path, run.Context.Folder));
-                if (!file.CanSeek || file.Length is < MinBytes or > MaxBytes)
-                    throw new FormatException("it is not a self-contained swarmnet executable");
-                var content = new byte[file.Length];
-                file.ReadExactly(content);
-                return Read(content);
+                return Read(file, file.CanSeek ? file.Length : 0);
             }
             catch (Exception e) when (
                 e is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
             {
                 throw CliException.Usage(
                     $"cannot install {(paths.Count == 0 ? "this program" : path)}: {e.Message}", null,
-                    $"Build an executable with scripts/publish.sh, and name it with {FlagName}.");
+                    $"Name a release with {MachineRelease.FlagName} URL|FOLDER, or an executable from "
+                    + $"scripts/publish.sh with {FlagName}.");
             }
         }).ToList();
         return binaries.GroupBy(binary => binary.Architecture).FirstOrDefault(same => same.Count() > 1) is { } twice
             ? throw CliException.Usage($"{FlagName} names several executables for {twice.Key}")
             : binaries;
+    }
+
+    /// <inheritdoc cref="Read(byte[])"/>
+    public static MachineBinary Read(Stream file, long length)
+    {
+        if (length is < MinBytes or > MaxBytes)
+            throw new FormatException("it is not a self-contained swarmnet executable");
+        var content = new byte[length];
+        file.ReadExactly(content);
+        return Read(content);
     }
 
     /// <exception cref="FormatException">not a 64-bit Linux executable for a supported processor</exception>

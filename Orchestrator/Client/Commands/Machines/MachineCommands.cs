@@ -29,9 +29,6 @@ internal static class MachineCommands
         Flag.Text(MachineGroup.PasswordFlag, "Read the sudo password from this file (- for standard input)", "file"),
     ];
 
-    public static Option BinaryFlag() => Flag.List(
-        MachineBinary.FlagName, "Executable to install, one for each architecture (default: this program)", "file");
-
     public static SshAddress ParseHost(string text)
     {
         try

@@ -33,14 +33,14 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
     {
         Examples =
         [
-            "swarmnet machine upgrade", "swarmnet machine upgrade --binary ./swarmnet host2",
+            "swarmnet machine upgrade", "swarmnet machine upgrade --release ./release host2",
             "swarmnet machine upgrade root@host1 root@host2   # hosts that were installed by hand",
         ],
         Usage = "[NODE|[USER@]HOST[:PORT]...]", MaxArguments = CliCommand.Unlimited, Completes = NodeClient.Kind,
         Flags =
         [
             Flag.Text("--timeout", "Time for each host to become healthy after its restart (default 2m)", "duration"),
-            MachineCommands.BinaryFlag(), .. MachineCommands.CommonFlags(),
+            .. BinarySource.Flags(), .. MachineCommands.CommonFlags(),
         ],
     };
 
@@ -49,14 +49,14 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         var limit = run.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
             ? time
             : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m")) ?? DefaultLimit;
-        var binaries = MachineBinary.Load(run);
+        var source = new BinarySource(run);
         var records = new MachineRecords(run.Context);
         var selected = await MachineCommands.SelectedClusterAsync(run, ct);
         var nodes = selected is null ? [] : await selected.ListNodesAsync(null, ct);
         using var group = new MachineGroup(run, run.Arguments.Count > 0
             ? run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records))
             : AllHosts(nodes, records));
-        await new MachineUpgrade(run, group, records, limit).UpgradeAsync(selected, binaries, ct);
+        await new MachineUpgrade(run, group, records, limit).UpgradeAsync(selected, source, ct);
         return ExitCode.Ok;
     }
 
@@ -71,9 +71,10 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         return nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance).Select(node => records.Find(node.Id)!);
     }
 
-    private async Task UpgradeAsync(ApiClient? selected, IReadOnlyList<MachineBinary> binaries, CancellationToken ct)
+    private async Task UpgradeAsync(ApiClient? selected, BinarySource source, CancellationToken ct)
     {
         await group.ConnectAsync(ct);
+        var binaries = await source.LoadAsync(group, ct);
         var cluster = selected
             ?? group.Working.FirstOrDefault(machine => machine.Info?.Swarm.ControlAvailable == true)?.Api;
         var nodes = cluster is null ? null : await cluster.ListNodesAsync(null, ct);

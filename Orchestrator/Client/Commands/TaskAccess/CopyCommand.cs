@@ -62,6 +62,9 @@ internal static class CopyCommand
             using var output = new DescriptorStream(1);
             if (destination == StandardStream)
                 archive.CopyTo(output);
+            else if (!OperatingSystem.IsLinux())
+                throw CliException.Usage(
+                    "cp unpacks files only on Linux", null, "Write a tar archive: swarmnet cp TASK:PATH - | tar x");
             else
                 new ArchiveUnpacker(run.IsOn("--archive"), line => Warn(run, line))
                     .ExtractCopy(archive, CopyPlan.NameOf(source), Path.Combine(run.Context.Folder, destination));
@@ -73,6 +76,10 @@ internal static class CopyCommand
         Invocation run, string source, string task, string destination, CancellationToken ct)
     {
         var request = new UploadRequestDto { Path = destination, KeepOwners = run.IsOn("--archive") };
+        if (request.KeepOwners && source != StandardStream && !OperatingSystem.IsLinux())
+            throw CliException.Usage(
+                "cp reads the owners of files only on Linux", null,
+                "Send a tar archive: tar c PATH | swarmnet cp --archive - TASK:DIRECTORY");
         var packer = source == StandardStream ? null : new ArchivePacker(
             Path.Combine(run.Context.Folder, source), run.IsOn("--follow-link")) { KeepsOwners = request.KeepOwners };
         if (packer is not null)

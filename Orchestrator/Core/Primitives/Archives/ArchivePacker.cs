@@ -16,7 +16,7 @@ internal sealed class ArchivePacker
     public ArchivePacker(string path, bool followsLink)
     {
         (_path, _followsLink) = (path, followsLink);
-        _root = FileCalls.Stat(path, followsLink)
+        _root = PortableFiles.Stat(path, followsLink)
             ?? throw new TaskAccessException(TaskFailure.NotFound, $"no such file or directory: {path}");
         if (_root.Kind == PathKind.Special)
             throw new TaskAccessException(TaskFailure.Failed, $"{path} is not a regular file or a directory");
@@ -36,7 +36,7 @@ internal sealed class ArchivePacker
         var pending = new Stack<(string Path, string Name)>([(_path, rootName)]);
         for (var isRoot = true; pending.TryPop(out var next); isRoot = false)
         {
-            var facts = isRoot ? _root : FileCalls.Stat(next.Path, followsLink: false);
+            var facts = isRoot ? _root : PortableFiles.Stat(next.Path, followsLink: false);
             if (facts is null && next.Name.Contains('\uFFFD', StringComparison.Ordinal))
                 throw new IOException($"cannot read {next.Path}: its name is not valid UTF-8");
             if (facts is null or { Kind: PathKind.Special })
@@ -85,8 +85,7 @@ internal sealed class ArchivePacker
         public Content(string path, bool followsLink)
         {
             _path = path;
-            _file = new FileStream(
-                FileCalls.OpenFile(path, followsLink) ?? throw FileCalls.Failure("read", path), FileAccess.Read, 0);
+            _file = new FileStream(PortableFiles.OpenFile(path, followsLink), FileAccess.Read, 0);
             Length = _file.CanSeek ? _file.Length : 0;
         }
 

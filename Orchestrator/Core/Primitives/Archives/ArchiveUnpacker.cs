@@ -1,4 +1,5 @@
 using System.Formats.Tar;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Core.Primitives.Tunnels;
@@ -11,6 +12,7 @@ namespace Orchestrator.Core.Primitives.Archives;
 /// </summary>
 /// <param name="keepsOwners">also keeps the setuid and setgid bits, which are unsafe under another owner</param>
 /// <param name="warn">receives a line for each skipped entry</param>
+[SupportedOSPlatform("linux")]
 internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
 {
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Core.Primitives.Tunnels;
@@ -12,6 +13,7 @@ internal sealed record FileFacts(PathKind Kind, UnixFileMode Mode, int User, int
 }
 
 /// <summary>File system calls relative to an open directory, which .NET lacks. They follow no symbolic link.</summary>
+[SupportedOSPlatform("linux")]
 internal static class FileCalls
 {
     private const int CreateNew = LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL;

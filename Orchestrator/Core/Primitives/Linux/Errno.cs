@@ -4,8 +4,10 @@ namespace Orchestrator.Core.Primitives.Linux;
 
 internal static class Errno
 {
-    public const int ENOENT = 2, ESRCH = 3, EINTR = 4, ENXIO = 6, EAGAIN = 11, EEXIST = 17, ENOTDIR = 20, ENOSPC = 28;
+    public const int ENOENT = 2, ESRCH = 3, EINTR = 4, ENXIO = 6, EEXIST = 17, ENOTDIR = 20, ENOSPC = 28;
     public const int ENODATA = 61, EOPNOTSUPP = 95, EADDRINUSE = 98, EDQUOT = 122;
+
+    public static int EAGAIN => OperatingSystem.IsLinux() ? 11 : 35;
 
     /// <summary>Of this thread's last call. Read it at once: the framework's own calls overwrite it.</summary>
     public static int Last => Marshal.GetLastPInvokeError();

@@ -1,9 +1,11 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Runtime.Versioning;
 
 namespace Orchestrator.Core.Primitives.Linux;
 
 /// <summary>Starts a third-party program of the host, such as restic or lego, that cannot outlive the daemon.</summary>
+[SupportedOSPlatform("linux")]
 internal static class HostProgram
 {
     /// <summary>The exit code if the program is not installed.</summary>

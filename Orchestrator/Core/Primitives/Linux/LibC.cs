@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
 namespace Orchestrator.Core.Primitives.Linux;
@@ -10,13 +11,13 @@ namespace Orchestrator.Core.Primitives.Linux;
 /// The C library on amd64 and arm64; this part has the calls on descriptors. Only an import with <c>SetLastError</c>
 /// changes <see cref="Errno.Last"/>. Both architectures pass variadic integers and pointers like fixed ones.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal static partial class LibC
 {
     public const int LOCK_EX = 2, LOCK_NB = 4, LOCK_UN = 8;
     public const int F_GETFD = 1, FD_CLOEXEC = 1;
     public const int F_SETSIG = 10, F_SETLEASE = 1024, F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2;
     public const uint RENAME_NOREPLACE = 1, RENAME_EXCHANGE = 2;
-    public const short POLLIN = 1, POLLOUT = 4;
     public const int AF_INET = 2, SOCK_DGRAM = 2;
     public const nuint SIOCSIFFLAGS = 0x8914, NS_GET_USERNS = 0xb701;
 
@@ -40,15 +41,6 @@ internal static partial class LibC
     public static partial int pipe2(Span<int> ends, int flags);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int poll(Span<PollFd> fds, nuint count, int milliseconds);
-
-    [LibraryImport("libc", SetLastError = true)]
-    public static partial nint read(int fd, Span<byte> buffer, nint count);
-
-    [LibraryImport("libc", SetLastError = true)]
-    public static partial nint write(int fd, ReadOnlySpan<byte> buffer, nint count);
-
-    [LibraryImport("libc", SetLastError = true)]
     public static partial nint pwrite(SafeFileHandle file, ReadOnlySpan<byte> buffer, nint count, long offset);
 
     [LibraryImport("libc", SetLastError = true)]
@@ -62,10 +54,6 @@ internal static partial class LibC
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int flock(SafeFileHandle file, int operation);
-
-    /// <summary>.NET's own flush returns normally when this call fails.</summary>
-    [LibraryImport("libc", SetLastError = true)]
-    public static partial int fsync(SafeFileHandle file);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fdatasync(SafeFileHandle file);
@@ -87,18 +75,6 @@ internal static partial class LibC
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     public static partial uint if_nametoindex(string name);
-
-    [LibraryImport("libc")]
-    public static partial int isatty(int fd);
-
-    [LibraryImport("libc", SetLastError = true)]
-    public static partial int tcgetattr(int fd, Span<byte> settings);
-
-    [LibraryImport("libc")]
-    public static partial int tcsetattr(int fd, int when, ReadOnlySpan<byte> settings);
-
-    [LibraryImport("libc")]
-    public static partial void cfmakeraw(Span<byte> settings);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int posix_openpt(int flags);

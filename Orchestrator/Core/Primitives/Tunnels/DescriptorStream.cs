@@ -15,8 +15,8 @@ internal sealed class DescriptorStream(int descriptor) : ForwardStream
     public override int Read(Span<byte> buffer)
     {
         nint count;
-        while ((count = LibC.read(descriptor, buffer, buffer.Length)) < 0)
-            WaitOrThrow(LibC.POLLIN);
+        while ((count = Posix.read(descriptor, buffer, buffer.Length)) < 0)
+            WaitOrThrow(Posix.POLLIN);
         return (int)count;
     }
 
@@ -24,10 +24,10 @@ internal sealed class DescriptorStream(int descriptor) : ForwardStream
     {
         while (!buffer.IsEmpty)
         {
-            if (LibC.write(descriptor, buffer, buffer.Length) is var count and >= 0)
+            if (Posix.write(descriptor, buffer, buffer.Length) is var count and >= 0)
                 buffer = buffer[(int)count..];
             else
-                WaitOrThrow(LibC.POLLOUT);
+                WaitOrThrow(Posix.POLLOUT);
         }
     }
 
@@ -35,8 +35,8 @@ internal sealed class DescriptorStream(int descriptor) : ForwardStream
     private void WaitOrThrow(short events)
     {
         var error = Errno.Last;
-        if (error is not (Errno.EINTR or Errno.EAGAIN))
+        if (error != Errno.EINTR && error != Errno.EAGAIN)
             throw new IOException(Marshal.GetPInvokeErrorMessage(error), error);
-        _ = LibC.poll([new PollFd { Fd = descriptor, Events = events }], 1, -1);
+        _ = Posix.poll([new PollFd { Fd = descriptor, Events = events }], 1, -1);
     }
 }

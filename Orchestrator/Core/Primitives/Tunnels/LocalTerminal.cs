@@ -12,33 +12,37 @@ internal static class LocalTerminal
     /// <summary>Larger than <c>struct termios</c> in every C library.</summary>
     private const int SettingsBytes = 256;
 
-    public static bool IsTerminal(int descriptor) => LibC.isatty(descriptor) == 1;
+    private static readonly (ushort, ushort) Usual = (80, 24);
+
+    public static bool IsTerminal(int descriptor) => Posix.isatty(descriptor) == 1;
 
     /// <summary>Of the first standard stream that has a size; otherwise 80 by 24.</summary>
     public static (ushort Columns, ushort Rows) Size()
     {
+        if (!OperatingSystem.IsLinux())
+            return Console.IsOutputRedirected ? Usual : ((ushort)Console.WindowWidth, (ushort)Console.WindowHeight);
         var size = new ushort[4];
         foreach (var descriptor in (int[])[1, 0, 2])
             if (LibC.ioctl(descriptor, GetWindowSize, MemoryMarshal.AsBytes(size.AsSpan())) == 0
                 && size is [> 0, > 0, ..])
                 return (size[1], size[0]);
-        return (80, 24);
+        return Usual;
     }
 
     /// <summary>Passes every key of standard input through unchanged, until the result is disposed.</summary>
     public static IDisposable EnterRawMode()
     {
         var previous = new byte[SettingsBytes];
-        if (LibC.tcgetattr(0, previous) < 0)
+        if (Posix.tcgetattr(0, previous) < 0)
             throw new IOException($"cannot read the terminal's settings: {Errno.Message}");
         byte[] raw = [.. previous];
-        LibC.cfmakeraw(raw);
-        _ = LibC.tcsetattr(0, ApplyNow, raw);
+        Posix.cfmakeraw(raw);
+        _ = Posix.tcsetattr(0, ApplyNow, raw);
         return new Restoration(previous);
     }
 
     private sealed class Restoration(byte[] settings) : IDisposable
     {
-        public void Dispose() => _ = LibC.tcsetattr(0, ApplyNow, settings);
+        public void Dispose() => _ = Posix.tcsetattr(0, ApplyNow, settings);
     }
 }

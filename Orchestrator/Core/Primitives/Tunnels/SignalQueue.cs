@@ -11,8 +11,10 @@ internal sealed class SignalQueue : IDisposable
 
     private static readonly (PosixSignal Signal, int Number)[] Signals =
     [
-        (PosixSignal.SIGHUP, 1), (PosixSignal.SIGINT, Interrupt), (PosixSignal.SIGQUIT, 3), ((PosixSignal)10, 10),
-        ((PosixSignal)12, 12), (PosixSignal.SIGTERM, 15), (PosixSignal.SIGWINCH, WindowChange),
+        (PosixSignal.SIGHUP, 1), (PosixSignal.SIGINT, Interrupt), (PosixSignal.SIGQUIT, 3), (PosixSignal.SIGTERM, 15),
+        (PosixSignal.SIGWINCH, WindowChange),
+        ((PosixSignal)(OperatingSystem.IsLinux() ? 10 : 30), 10), // SIGUSR1
+        ((PosixSignal)(OperatingSystem.IsLinux() ? 12 : 31), 12), // SIGUSR2
     ];
 
     private readonly Channel<int> _queue =

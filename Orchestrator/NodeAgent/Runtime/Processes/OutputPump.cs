@@ -55,7 +55,7 @@ internal sealed class OutputPump : IDisposable
         PollFd[] fds = [Reading(_stdout[0]), Reading(_stderr[0])];
         while (fds[0].Fd >= 0 || fds[1].Fd >= 0)
         {
-            if (LibC.poll(fds, 2, -1) < 0)
+            if (Posix.poll(fds, 2, -1) < 0)
                 continue;
             Transfer(ref fds[0], LogStream.Stdout, buffer);
             Transfer(ref fds[1], LogStream.Stderr, buffer);
@@ -69,14 +69,14 @@ internal sealed class OutputPump : IDisposable
     {
         if (source.Fd < 0 || source.Returned == 0)
             return;
-        var count = LibC.read(source.Fd, buffer, buffer.Length);
+        var count = Posix.read(source.Fd, buffer, buffer.Length);
         if (count > 0)
             _log.Append(stream, buffer.AsSpan(0, (int)count));
         else if (count == 0 || Errno.Last != Errno.EINTR)
             source.Fd = -1;
     }
 
-    private static PollFd Reading(int fd) => new() { Fd = fd, Events = LibC.POLLIN };
+    private static PollFd Reading(int fd) => new() { Fd = fd, Events = Posix.POLLIN };
 
     private static int[] Pipe()
     {

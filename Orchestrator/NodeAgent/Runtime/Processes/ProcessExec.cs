@@ -124,7 +124,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
     {
         using var client = new ChannelStream(channel, _ => { }, ct);
         PollFd[] outputs =
-            [.. streams.Outputs.Select(fd => new PollFd { Fd = fd, Events = LibC.POLLIN })];
+            [.. streams.Outputs.Select(fd => new PollFd { Fd = fd, Events = Posix.POLLIN })];
         var buffer = new byte[TaskFrame.MaxPayloadBytes];
         long? exitedAt = null;
         long bytesAfterExit = 0;
@@ -133,14 +133,14 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             ct.ThrowIfCancellationRequested();
             exitedAt ??= exit.IsCompleted ? time.GetTimestamp() : null;
             var isLate = exitedAt is { } at && time.GetElapsedTime(at) > OutputGrace;
-            var ready = LibC.poll(outputs, (nuint)outputs.Length, isLate ? 0 : PollMilliseconds);
+            var ready = Posix.poll(outputs, (nuint)outputs.Length, isLate ? 0 : PollMilliseconds);
             if (isLate && (ready == 0 || bytesAfterExit > MaxBytesAfterExit))
                 return;
             for (var i = 0; ready > 0 && i < outputs.Length; i++)
             {
                 if (outputs[i].Returned == 0)
                     continue;
-                var count = (int)LibC.read(outputs[i].Fd, buffer, buffer.Length);
+                var count = (int)Posix.read(outputs[i].Fd, buffer, buffer.Length);
                 if (count > 0)
                     client.Send(new(i == 0 ? TaskFrameKind.Data : TaskFrameKind.Stderr, buffer.AsMemory(0, count)));
                 else if (count == 0 || Errno.Last != Errno.EINTR)

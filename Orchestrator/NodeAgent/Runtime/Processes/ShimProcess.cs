@@ -84,7 +84,7 @@ internal static class ShimProcess
         }
     }
 
-    internal static void Pause(int milliseconds) => _ = LibC.poll([], 0, milliseconds);
+    internal static void Pause(int milliseconds) => _ = Posix.poll([], 0, milliseconds);
 
     private static int ExitCode(int status)
     {

@@ -172,7 +172,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         var word = new byte[1];
         nint count;
         do
-            count = LibC.read(0, word, word.Length);
+            count = Posix.read(0, word, word.Length);
         while (count < 0 && Errno.Last == Errno.EINTR);
         return count == 1;
     }
@@ -267,7 +267,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     private static void Say(int fd, string line)
     {
         var bytes = Encoding.UTF8.GetBytes(line + "\n");
-        _ = LibC.write(fd, bytes, bytes.Length);
+        _ = Posix.write(fd, bytes, bytes.Length);
     }
 
     internal static void Check(int result, string what)

@@ -1,0 +1,40 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Orchestrator.Core.Primitives.Linux;
+
+#pragma warning disable IDE1006 // The names are those of the manual pages.
+
+/// <summary>
+/// The calls of the C library that macOS shares with Linux, so the client may use them. None may be variadic, because
+/// macOS on arm64 passes such arguments differently.
+/// </summary>
+internal static partial class Posix
+{
+    public const short POLLIN = 1, POLLOUT = 4;
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial int poll(Span<PollFd> fds, nuint count, int milliseconds);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial nint read(int fd, Span<byte> buffer, nint count);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial nint write(int fd, ReadOnlySpan<byte> buffer, nint count);
+
+    /// <summary>.NET's own flush returns normally when this call fails.</summary>
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial int fsync(SafeFileHandle file);
+
+    [LibraryImport("libc")]
+    public static partial int isatty(int fd);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial int tcgetattr(int fd, Span<byte> settings);
+
+    [LibraryImport("libc")]
+    public static partial int tcsetattr(int fd, int when, ReadOnlySpan<byte> settings);
+
+    [LibraryImport("libc")]
+    public static partial void cfmakeraw(Span<byte> settings);
+}
