@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Runs the static checks and reports the findings of all of them. Files in scripts/lint/exempt.txt are not checked.
 #
-#   scripts/lint.sh [CHECK...]    shell, python, javascript, csharp; default: all
+#   scripts/lint.sh [CHECK...]    shell, python, javascript, workflows, csharp; default: all
 #
-# Needs npm and the Debian packages shellcheck, pyflakes3 and mypy. Exit code 1: a finding or a missing tool.
+# Needs npm, actionlint or micromamba, and the Debian packages shellcheck, pyflakes3 and mypy.
+# Exit code 1: a finding or a missing tool.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
@@ -54,6 +55,14 @@ check_javascript() {
   return $status
 }
 
+check_workflows() {
+  local environment=$PWD/$output/actionlint
+  local PATH=$PATH:$environment/bin
+  command -v actionlint >/dev/null ||
+    micromamba create -qy -p "$environment" --override-channels -c conda-forge actionlint=1.7.12 || return
+  actionlint .github/workflows/*.yml
+}
+
 check_csharp() {
   local status=0 log=$output/csharp.txt
   # Findings stay warnings, so that one in the product does not hide those in the tests. An incremental build would not
@@ -67,15 +76,16 @@ check_csharp() {
   return $status
 }
 
-(($#)) || set -- shell python javascript csharp
+(($#)) || set -- shell python javascript workflows csharp
 failed=()
 for check; do
   case $check in
     shell) check_shell ;;
     python) check_python ;;
     javascript) check_javascript ;;
+    workflows) check_workflows ;;
     csharp) check_csharp ;;
-    *) echo "usage: lint.sh [shell|python|javascript|csharp]..." >&2; exit 2 ;;
+    *) echo "usage: lint.sh [shell|python|javascript|workflows|csharp]..." >&2; exit 2 ;;
   esac || failed+=("$check")
 done
 ((${#failed[@]} == 0)) || { echo "lint failed: ${failed[*]}"; exit 1; }
