@@ -57,21 +57,21 @@ internal sealed class RedisSentinelLabTests
         var root = Programs.RepositoryRoot;
         var image = (await Programs.RunAsync($"{root}/scripts/lab-cache", "redis")).Succeeded();
         await SwarmnetAsync("image", "push", "--input", image);
-        await SwarmnetAsync(
-            "stack", "deploy", "--detach", "-c", $"{root}/Orchestrator.Tests/Integration/Probes/redis-sentinel.yaml", "r");
+        var file = $"{root}/Orchestrator.Tests/Integration/Probes/redis-sentinel.yaml";
+        await SwarmnetAsync("stack", "deploy", "--detach", "-c", file, "r");
         await Eventually.Get("three ready members", () => _cluster.Api.TasksAsync("r_redis"),
             tasks => tasks.Count(task => task.State == "running") == 3, Limit);
         _client = (await _cluster.ContainersAsync(1)).Single();
         _address = (await ShellAsync("getent ahostsv4 primary.redis")).Split(' ')[0];
     }
 
-    /// <summary>Waits until <c>service ps</c> shows a new primary, and the address leads to Sentinel's master.</summary>
+    /// <summary>Waits until <c>service ps</c> shows a new primary, and the address leads to it.</summary>
     private async Task<Member> PrimaryAsync(Member? former)
     {
-        var primary = await Eventually.Get("a new primary", ListedAsync, one => one is not null && one != former, Limit);
+        var primary = await Eventually.Get("a new primary", ListedAsync, one => one != null && one != former, Limit);
         await Eventually.Get("the route to Sentinel's master",
-            async () => (Master: await SentinelAsync("get-master-addr-by-name m"), Own: await RedisAsync("client info")),
-            seen => seen.Own.Contains($"laddr={seen.Master.Replace('\n', ':')}"), Limit);
+            async () => (Peer: await SentinelAsync("get-master-addr-by-name m"), Own: await RedisAsync("client info")),
+            seen => seen.Own.Contains($"laddr={seen.Peer.Replace('\n', ':')}"), Limit);
         Assert.That(await RedisAsync("set written yes"), Is.EqualTo("OK"));
         return primary!;
     }

@@ -67,6 +67,19 @@ internal sealed class PageTests
     }
 
     [Test]
+    public async Task The_tasks_of_a_service_show_the_primary()
+    {
+        await _daemon.Api.CreateAsync(ServiceSpecs.Service("db", 2, "sleep", "6000"));
+        var page = await OpenAsync("#/services/db");
+        (await _daemon.SwarmnetAsync(
+            "service", "update", "-d", "--env-add", "SLOT={{.Task.Slot}}", "--primary-cmd", "test $SLOT = 2", "db"))
+            .Succeeded();
+        var role = page.GetByRole(AriaRole.Cell, new() { Name = "primary", Exact = true });
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { Has = role })).ToContainTextAsync("db.2");
+        Assert.That((await _daemon.SwarmnetAsync("service", "ps", "db")).Succeeded(), Does.Match(@"db\.2 .* primary"));
+    }
+
+    [Test]
     public async Task A_failure_shows_its_output_until_a_later_revision_fixes_it()
     {
         var service = ServiceSpecs.Service("db", 2, "sh", "-c", "test -n \"$FIXED\" && exec sleep 6000; echo no password; exit 1");
