@@ -70,7 +70,7 @@ internal sealed class PageTests
     public async Task The_tasks_of_a_service_show_the_primary()
     {
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("db", 2, "sleep", "6000"));
-        var page = await OpenAsync("#/services/db");
+        var page = await OpenAsync("services/db");
         (await _daemon.SwarmnetAsync(
             "service", "update", "-d", "--env-add", "SLOT={{.Task.Slot}}", "--primary-cmd", "test $SLOT = 2", "db"))
             .Succeeded();

@@ -32,6 +32,9 @@ public static class Claim
     /// <param name="space">as stored</param>
     public static string OnSource(string space, string nameOrId) => $"source/{space}/{nameOrId.ToLowerInvariant()}/";
 
+    /// <summary>The prefix of the claims that lead to the services with a role probe on this network.</summary>
+    public static string OnPrimaries(NetworkId network) => $"primary/{network.Value}/";
+
     /// <summary>Leads from the digest of a certificate or token to its user.</summary>
     public static string Credential(string digest) => $"credential/{digest}";
 
@@ -90,6 +93,8 @@ public static class Claim
             yield return $"{OnFile(file.Id)}{service.Id.Value}";
         foreach (var claim in OfAddresses(service.VirtualAddresses.AddRange(service.PrimaryAddresses)))
             yield return claim;
+        foreach (var address in service.PrimaryAddresses)
+            yield return OnPrimaries(address.Network) + service.Key;
         foreach (var port in service.IngressPorts)
             yield return Port(port);
         foreach (var claim in OfSources(service.Spec, service.Key).Concat(RouteIndex.ClaimsOf(service)))
