@@ -163,7 +163,8 @@ public sealed class NodeEndpointTests
         Assert.That((await host.SendAsync("DELETE", "/nodes/m3?force=1")).Message, Does.EndWith("before removal"));
         var row = host.State.Node(new NodeId("m3"))!;
         await host.ApplyAsync(Change.Update(row with { Status = row.Status with { State = NodeState.Down } }));
-        Assert.That((await host.SendAsync("DELETE", "/nodes/m3")).Message, Does.EndWith("or removed with --force, since it is down"));
+        Assert.That((await host.SendAsync("DELETE", "/nodes/m3")).Message,
+            Does.Match("or removed with --force, since it is down.*swarmnet node replace"));
         Assert.That((await host.SendAsync("DELETE", "/nodes/m3?force=1")).Status, Is.EqualTo(200));
         Assert.That(host.State.Node(new NodeId("m3")), Is.Null);
     }

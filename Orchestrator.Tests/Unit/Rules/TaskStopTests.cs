@@ -21,6 +21,7 @@ public sealed class TaskStopTests
             "DependencyController", // the gate has counted sidecars with their owner
             "TaskEndpoints", // the user has deleted the pod
             "VolumeWrites", // the user has discarded the data
+            "DumpLoads", // an isolated task has no clients
             "VolumeRecovery", // the task writes to an outdated copy
         ]));
 

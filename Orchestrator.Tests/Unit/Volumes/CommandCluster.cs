@@ -25,10 +25,16 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     /// <summary>Tasks start and stop after each command.</summary>
     public bool RunsTasks { get; set; } = true;
 
-    public static async Task<CommandCluster> StartAsync(int level = Formats.DataSafety)
+    /// <summary>Called after each write of the API.</summary>
+    public Action AfterWrite { get; set; } = () => { };
+
+    public static Task<CommandCluster> StartAsync(int level = Formats.DataSafety) =>
+        StartAsync(new VolumeCluster(level));
+
+    public static async Task<CommandCluster> StartAsync(VolumeCluster cluster)
     {
         var host = await ApiHost.StartManagerAsync();
-        var commands = new CommandCluster(host, new VolumeCluster(level));
+        var commands = new CommandCluster(host, cluster);
         var abilities = Enum.GetValues<AgentAbilities>().Aggregate((all, one) => all | one);
         foreach (var (index, name) in commands.Cluster.State.Nodes.Keys.Index())
             commands.Cluster.Plane.ChangeNode(name, node => node with
@@ -84,8 +90,12 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
 
     public string NodesOf(params string[] names) => string.Concat(names.Select(name => cluster.NodesOf(IdOf(name))));
 
-    public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct) =>
-        new(cluster.Plane.Propose(RecordSerializer.Deserialize<Transaction>(command)));
+    public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
+    {
+        var applied = cluster.Plane.Propose(RecordSerializer.Deserialize<Transaction>(command));
+        AfterWrite();
+        return new(applied);
+    }
 
     public ValueTask ReadBarrierAsync(CancellationToken ct) => ValueTask.CompletedTask;
 

@@ -44,9 +44,9 @@ internal sealed class DataWarningTests
             await shop.SucceedAsync("node rm b");
 
         var explanation = (await shop.RunAsync("explain service --namespace blue shop_db")).Out;
-        Assert.That(shop.Cluster.ReasonOf(shop.IdOf("db")).Split("swarmnet ")[1], Does.StartWith("volume restore data --namespace blue;"));
+        Assert.That(shop.Cluster.ReasonOf(shop.IdOf("db")).Split("swarmnet ")[1], Does.StartWith("node replace b;"));
         Assert.That(explanation.Split('\n').Where(line => line.Contains("volume reset", StringComparison.Ordinal)),
-            Is.Not.Empty.And.All.Match("volume restore.*volume reset"));
+            Is.Not.Empty.And.All.Match("node replace b.*volume reset data --namespace blue"));
     }
 
     [Test]

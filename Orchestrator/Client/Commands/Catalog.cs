@@ -52,6 +52,7 @@ internal static class Catalog
                     new("drain", "Move a node's tasks and volumes away") { Build = NodeDrain.Build },
                     new("promote", "Promote workers to managers") { Build = NodeRoles.BuildPromote },
                     new("demote", "Demote managers to workers") { Build = NodeRoles.BuildDemote },
+                    new("replace", "Remove a dead node and restore its volumes") { Build = NodeReplace.Build },
                     new("rm", "Remove nodes from the cluster") { Aliases = ["remove"], Build = NodeRemove.Build },
                 ],
             },

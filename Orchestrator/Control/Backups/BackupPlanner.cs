@@ -21,7 +21,8 @@ internal static class BackupPlanner
         BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirst,
         BackupPhase.Saving => run.Snapshot.Length == 0,
         BackupPhase.Precopying or BackupPhase.Restoring or BackupPhase.Importing => true,
-        BackupPhase.Queued or BackupPhase.Stopping or BackupPhase.Succeeded or BackupPhase.Failed => false,
+        BackupPhase.Queued or BackupPhase.Stopping or BackupPhase.Starting => false,
+        BackupPhase.Succeeded or BackupPhase.Failed => false,
     };
 
     /// <summary>Attempts cover restarts of the agent and changes of leader. A restore command runs only once.</summary>
@@ -31,7 +32,8 @@ internal static class BackupPlanner
     public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
         other => other.IsRestore && SharesRepository(run, other)
             && other is { Phase: BackupPhase.Preparing or BackupPhase.Restoring or BackupPhase.Importing }
-                or { Phase: BackupPhase.Queued, Group.Length: > 0 });
+                or { Phase: BackupPhase.Queued, Group.Length: > 0 }
+                or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsNewCopy: true });
 
     /// <param name="hasWorker">whether a step of the run with this id has not ended yet</param>
     /// <returns>one transaction; empty if nothing can advance</returns>
@@ -74,6 +76,8 @@ internal static class BackupPlanner
             return [];
         if (isStopping)
             return next.StopTasks();
+        if (run.Phase == BackupPhase.Starting)
+            return next.AwaitTask();
         if (run.Phase != BackupPhase.Queued)
             return run.Phase == BackupPhase.Saving ? next.EndSaving() : [];
         // Forming a group is the expensive part, and most queued runs wait.

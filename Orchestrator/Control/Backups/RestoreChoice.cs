@@ -7,6 +7,9 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
 
+    /// <summary>False if the caller also restores the other volumes of the tasks.</summary>
+    public bool WarnsOfSiblings { get; init; } = true;
+
     private bool IsAlone => run.IsAlone || run.Source != run.Volume;
 
     /// <returns>the run with its snapshot, and then a new run for each other volume</returns>
@@ -17,11 +20,14 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         if (run.Snapshot.Length == 0)
             RequireClearChoice(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
-        if (isDump == run.Settings.Command.IsEmpty)
-            throw BackupRunException.Conflict($"snapshot {snapshot.Id[..8]} " + (isDump
-                ? "is a dump: give the command that reads it with --command. If the volume is lost, first start on an "
-                    + $"empty one: swarmnet volume reset {BackupCatalog.Arguments(run.Namespace, run.Volume)}"
-                : "holds files, not a dump: restore it without --command"));
+        if (isDump && run.Settings.Command.IsEmpty)
+            throw BackupRunException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
+                + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
+                + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
+        // The policy's command does not apply to the snapshots from before it used dumps.
+        if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
+            throw BackupRunException.Conflict(
+                $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
         var others = IsAlone ? [] : _siblings.Connected(run.Volume, partners.Contains);
         // Without the service and its runs, only the snapshots show that a lost volume belongs to this one.
@@ -35,7 +41,10 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
             Lineage = run.Source == run.Volume ? history.LineageOf(run.Source).AfterRestoreOf(snapshot) : "",
             Group = others.Count > 0 ? run.Id : "",
         };
-        foreach (var warning in WarningsOf(snapshot).Concat(isDump ? [] : WarningsOfSiblings(snapshot, others)))
+        if (!isDump)
+            first = first with { LoadsNewCopy = false, Settings = run.Settings with { Command = [] } };
+        var ofSiblings = isDump || !WarnsOfSiblings ? [] : WarningsOfSiblings(snapshot, others);
+        foreach (var warning in WarningsOf(snapshot).Concat(ofSiblings))
             first = first.Warned(warning);
         return [first, .. others.Select(volume => RunOf(volume, snapshot))];
     }
@@ -88,9 +97,9 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         return run with
         {
             Id = RunGroups.MemberId(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
-            Volume = volume, Source = volume, Snapshot = match.Id,
+            Volume = volume, Source = volume, Snapshot = match.Id, LoadsNewCopy = false,
             Lineage = history.LineageOf(volume).AfterRestoreOf(match),
-            Settings = run.Settings with { Repository = listing!.Repository },
+            Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }
 
@@ -110,8 +119,11 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
                 + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";
     }
 
-    private IEnumerable<string> WarningsOfSiblings(ResticSnapshot snapshot, List<string> restored)
+    private IEnumerable<string> WarningsOfSiblings(ResticSnapshot snapshot, List<string> included)
     {
+        var restored = state.All(StoredKinds.BackupRuns).Values
+            .Where(other => other is { IsRestore: true, IsOver: false } && other.Namespace == run.Namespace)
+            .Select(other => other.Volume).Union(included).ToArray();
         foreach (var volume in _siblings.Of(run.Volume).Except(restored))
             yield return $"the same tasks write to volume {volume}, which is not part of this restore";
         var elsewhere = _siblings.MountedWith(run.Volume).Except(restored)

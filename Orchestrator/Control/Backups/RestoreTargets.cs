@@ -18,7 +18,11 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
     private Service[] Services => field ??= [.. _siblings.ServicesOf(volume)];
 
     /// <returns>the volume's own node if it is ready, else the best usable one; null if there is none</returns>
-    public Node? Default()
+    public Node? Default() => Candidates().FirstOrDefault();
+
+    /// <summary>Best first, and lazy. Nodes that refuse the volume's tasks are returned only if all do.</summary>
+    /// <param name="planned">the number of restores that are about to be started on a node</param>
+    public IEnumerable<Node> Candidates(Func<NodeId, int>? planned = null)
     {
         var runs = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == space).ToArray();
         var copies = BackupCatalog.ActiveCopies(state, space, volume);
@@ -27,16 +31,19 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
             .Select(run => run.NodeId).OfType<NodeId>();
         if (restoring.Concat(copies.Select(copy => copy.NodeId)).Select(state.Node)
             .FirstOrDefault(node => node is { IsReady: true }) is { } own)
-            return own;
+            return [own];
         var usable = state.Nodes.Values.Where(node => ProblemOf(node) is null).ToList();
         var ofSiblings = names.SelectMany(name => BackupCatalog.ActiveCopies(state, space, name))
             .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
         if (usable.Find(node => ofSiblings.Contains(node.Id)) is { } shared)
-            return shared;
+            return [shared];
         var withRestic = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
-        var ranked = usable.OrderBy(node => !node.TakesTasks).ThenBy(node => !withRestic.Contains(node.Id))
+        var ranked = usable.OrderBy(node => !node.TakesTasks).ThenBy(node => planned?.Invoke(node.Id))
+            .ThenBy(node => !withRestic.Contains(node.Id))
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxTrials).ToList();
-        return ranked.Find(node => RefusalBy(node) is null) ?? ranked.FirstOrDefault();
+        return ranked.Exists(Accepts) ? ranked.Where(Accepts) : ranked;
+
+        bool Accepts(Node node) => RefusalBy(node) is null;
     }
 
     /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>

@@ -11,6 +11,8 @@ namespace Orchestrator.Control.Backups;
 /// </summary>
 internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {
+    private const string ReplacedError = "the volume was replaced during the restore";
+
     private readonly VolumeDraft _draft = new(state, now);
 
     public BackupRun[] Members => field ??= RunGroups.MembersOf(state, run);
@@ -19,6 +21,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     public bool IsStopBroken => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
         && Members.Any(member => member.Snapshot.Length == 0)
         && Members.SelectMany(ActiveOf).Any(copy => copy.Hold is { IsBroken: true });
+
+    private Volume? LoadingCopy => Array.Find(ActiveOf(run), copy => DumpLoads.IsLoading(copy) && IsHeldBy(copy, run));
 
     public static bool IsHeldBy(Volume copy, BackupRun run) =>
         copy.Hold is { Table: Table.BackupRuns } hold && hold.Operation == HoldOf(run).Operation;
@@ -42,6 +46,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     /// <param name="members">from <see cref="RunGroups.Form"/></param>
     public ImmutableArray<Change> Admit(BackupRun[] members)
     {
+        if (run.Member is not null)
+            return AdmitInMember();
         if (members.Length > RunGroups.MaxVolumes)
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
         if (ForeignHold(members) is { } reason)
@@ -49,7 +55,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         if (Array.Find(members, member => ActiveOf(member).Length > 1) is { } several)
             return Fail(SeveralCopies(several.Volume));
         var node = run.NodeId;
-        if (!run.IsCluster && (!run.IsRestore || !run.Settings.Command.IsEmpty))
+        if (!run.IsCluster && !run.LoadsNewCopy && (!run.IsRestore || !run.Settings.Command.IsEmpty))
         {
             if (ActiveOf(run) is not [{ IsCreated: true } copy])
                 return Fail($"volume {run.Volume} does not exist");
@@ -86,9 +92,22 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         var evictions = Suspensions.EndUsers(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
             return evictions;
+        if (run.LoadsNewCopy)
+            return BeginLoad();
         foreach (var member in Members)
             VolumeSwitch.Complete(_draft, TargetOf(member)!, ActiveOf(member));
         return EndRestore(Members);
+    }
+
+    /// <summary>In the phase <see cref="BackupPhase.Starting"/>.</summary>
+    public ImmutableArray<Change> AwaitTask()
+    {
+        if (LoadingCopy is not { } copy)
+            return Fail(ReplacedError);
+        var readiness = new LoadReadiness(state, run, copy, now);
+        if (readiness.ReasonToWait() is not { } reason)
+            return Enter(BackupPhase.Importing, [run]);
+        return readiness.Failure() is { } error ? Fail(error) : Wait(reason);
     }
 
     /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
@@ -99,6 +118,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     /// <param name="listings">of <see cref="StepPlan"/></param>
     public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
+        if (run.Member is not null && new MemberRun(state, run).Retry(result) is { } again)
+            return Enter(again.Phase, [again]);
         if (result.IsEmptied && ActiveOf(run) is [var emptied] && IsHeldBy(emptied, run))
         {
             // The backup begins again, as that of a replaced volume.
@@ -139,6 +160,18 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         Table = Table.BackupRuns, Operation = member.IsFirst ? member.Id : member.Group,
         Reason = member.IsRestore ? "being restored" : "being backed up",
     };
+
+    private ImmutableArray<Change> AdmitInMember()
+    {
+        try
+        {
+            return Enter(BackupPhase.Preparing, [new MemberRun(state, run).Assign()]);
+        }
+        catch (BackupRunException e)
+        {
+            return Fail(e.Message);
+        }
+    }
 
     private ImmutableArray<Change> AfterError(BackupRun next, string error)
     {
@@ -188,7 +221,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         var (kind, catalog) = (SnapshotNames.KindOf(run), new BackupCatalog(state));
         List<BackupRun> prepared = [];
         List<string> warnings = [];
-        foreach (var member in Members)
+        foreach (var member in run.Member is null ? Members : [new MemberRun(state, run).WithLineage(history)])
         {
             var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
             if (listed.IsNewRepository
@@ -198,7 +231,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                 warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                     + "new one was created");
             var lineage = "";
-            if (ActiveOf(member) is [var copy])
+            Volume?[] copies = run.Member is null ? [.. ActiveOf(member)] : [new MemberRun(state, member).Copy];
+            if (copies is [{ } copy])
             {
                 lineage = member.AcceptsData ? copy.Lineage
                     : history.LineageOf(member.Volume).Accepted(copy, repository);
@@ -236,7 +270,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         {
             return Fail(e.Message);
         }
-        if (!run.Settings.Command.IsEmpty)
+        if (members[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
             return Enter(BackupPhase.Importing, members);
         // A group takes all its holds at once, so that two operations cannot wait for each other.
         return members.Length > 1 ? Release(BackupPhase.Queued, members) : BeginDownload(members);
@@ -248,7 +282,15 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
             return Fail("the node was removed");
         foreach (var member in members)
             VolumeSwitch.Begin(_draft, EngineNames.Of(member.Namespace, member.Volume), node, HoldOf(member));
-        return Enter(BackupPhase.Restoring, members);
+        return Enter(members[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, members);
+    }
+
+    private ImmutableArray<Change> BeginLoad()
+    {
+        if (ActiveOf(run) is not [var lost])
+            return Fail(ReplacedError);
+        DumpLoads.Begin(_draft, TargetOf(run)!, lost);
+        return Enter(BackupPhase.Starting, [run]);
     }
 
     private ImmutableArray<Change> EndRestore(BackupRun[] members)
@@ -287,11 +329,16 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
     private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> members)
     {
+        IEnumerable<Change> tasks = [];
+        if (LoadingCopy is { } loading)
+            tasks = phase == BackupPhase.Succeeded
+                ? DumpLoads.Complete(state, loading, now)
+                : DumpLoads.Undo(state, _draft, loading, now);
         foreach (var copy in Members.SelectMany(one => CopiesOf(one).Where(copy => IsHeldBy(copy, one))).ToArray())
             VolumeHolds.Release(_draft, copy);
         return Enter(phase, run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
             ? members.Select(member => member with { Downtime = now - stopped })
-            : members);
+            : members).AddRange(tasks);
     }
 
     private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> members)

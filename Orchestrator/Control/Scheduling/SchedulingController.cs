@@ -118,6 +118,7 @@ public sealed class SchedulingController : IController
             NodeId = placed.Node.Id,
             Grant = placed.Grant,
             Nomination = null,
+            IsIsolated = placed.Volumes.Any(DumpLoads.IsLoading),
             Addresses = placed.Addresses,
             Meta = placed.Task.Meta.Touched(now),
             Status = status,

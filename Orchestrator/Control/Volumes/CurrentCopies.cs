@@ -50,7 +50,7 @@ internal static class CurrentCopies
 
     private static string RefusalFor(StateSnapshot state, Volume copy)
     {
-        if (copy.Hold is { StopsTasks: true })
+        if (copy.Hold is { StopsTasks: true } or { IsLoading: true })
             return $"{VolumeHolds.TextOf(copy)}: try again when that has finished";
         var inventory = state.Node(copy.NodeId)?.Description.Volumes;
         var (reference, found) = (VolumeReference.To(copy), inventory?.Find(copy.EngineName));

@@ -74,6 +74,8 @@ public sealed class VolumeController : IController
                 VolumeHolds.Keep(draft, volume);
             else if (VolumeHolds.IsAbandoned(state, volume))
                 VolumeHolds.Release(draft, volume);
+            else if (node is not { IsDown: false } && volume.Hold?.Table == Table.BackupRuns)
+                continue; // a restore is about to replace the copy, or may have to return to it
             else if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
             {
                 draft.Delete(volume);

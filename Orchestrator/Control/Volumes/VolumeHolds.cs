@@ -77,7 +77,7 @@ internal static class VolumeHolds
             Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
                 + "saved. If that finished, it has the current data: select it with swarmnet volume reset "
                 + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
-        }));
+        })).Concat(DumpLoads.AfterRecovery(state));
 
     /// <summary>Lets tasks use the copy again. An incomplete copy is deleted instead.</summary>
     public static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with

@@ -31,7 +31,8 @@ internal static class VolumeProgress
                     volume = draft.Put(volume with { IsCreated = true });
                 if (hasStarted && VolumeMounts.SlotOf(state, task) is { } slot && !volume.Slots.Contains(slot))
                     CompleteFailover(state, draft, volume, slot);
-                if (volume.IsCreated || task.Status.State is not (TaskState.Rejected or TaskState.Shutdown))
+                if (volume.IsCreated || DumpLoads.IsLoading(volume)
+                    || task.Status.State is not (TaskState.Rejected or TaskState.Shutdown))
                     continue;
                 // A first task with a wrong image must not pin the service to a node that has no data.
                 neverCreated.Add(task.Id);

@@ -8,9 +8,6 @@ public static class VolumeAdvice
     public static string Lost(string arguments) =>
         $"restore a backup: swarmnet volume restore {arguments}; or {StartEmpty(arguments)}";
 
-    /// <inheritdoc cref="Lost"/>
-    public static string NodeDown(string arguments) => $"bring the node back; or {Lost(arguments)}";
-
     /// <summary>For a volume whose node is down or was removed.</summary>
     public static string NodeLost(string node, string arguments) =>
         $"{ReplaceNode(node)}; or {StartEmpty(arguments)}";

@@ -50,6 +50,7 @@ internal static class DocumentedRoutes
         .. AccessRoutes.Rows, .. ExtensionRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
         .. PluginRouteRows.Rows, .. StackHistoryRoutes.Rows,
         .. ServiceAccountRoutes.Rows, .. ServiceNameRouteRows.Rows, .. OidcRoutes.Rows, .. BackupRoutes.Rows,
+        .. ReplacementRoutes.Rows,
     ];
 
     private static RouteRow[] Services() =>

@@ -40,7 +40,7 @@ internal static class NodeVolumes
             var arguments = view.IsCurrent ? name : $"{name} --namespace {view.Name}";
             var until = isRemoval ? "the host joins again" : "the node is active again";
             var advice = isRemoval || copy.NodeState == "down"
-                ? VolumeAdvice.Lost(arguments)
+                ? VolumeAdvice.NodeLost(copy.Node, arguments)
                 : VolumeAdvice.Movable(arguments);
             text += $" {string.Join(", ", waiting)} will wait until {until}. To run elsewhere, {advice}";
         }

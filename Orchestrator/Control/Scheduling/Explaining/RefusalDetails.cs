@@ -24,7 +24,8 @@ internal static class RefusalDetails
             return new(
                 $"the node {(status.State == NodeState.Down ? "is down" : "has not sent a heartbeat")}"
                     + (status.Message.Length > 0 ? $": {status.Message}" : ""),
-                "start the node's daemon, or run swarmnet doctor on the node");
+                "start the node's daemon, or run swarmnet doctor on the node"
+                    + (node.IsDown ? $"; if the host is lost: swarmnet node replace {NameOf(node)}" : ""));
         if (node.Spec.Availability != Availability.Active)
             return new(
                 $"the node's availability is {(node.Spec.Availability == Availability.Drain ? "drain" : "pause")}",

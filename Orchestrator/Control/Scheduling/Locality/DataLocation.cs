@@ -82,8 +82,9 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     public PathLocation? Path { get; init; }
 
     /// <summary>How the task can start on another node.</summary>
-    public string WithoutNode =>
-        Path?.Advice() ?? (IsLost ? VolumeAdvice.Lost(Arguments) : VolumeAdvice.Movable(Arguments));
+    public string WithoutNode => Path?.Advice() ?? (IsLost && Nodes is [var lost, ..]
+        ? VolumeAdvice.NodeLost(lost.Hostname, Arguments)
+        : VolumeAdvice.Movable(Arguments));
 
     public bool AllowsNoNode => IsAmbiguous || Hold is not null;
 

@@ -9,6 +9,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private readonly VolumeDraft _draft = new(state, now);
     private readonly PendingReports _reports = new(state, now);
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastRuns = [];
+    private bool? _hasLoads;
 
     private VolumeSharing Sharing => field ??= new(state);
 
@@ -44,7 +45,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>Data may restrict where tasks of this spec run.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
         spec.Template.HasMounts() || HasStatefulSidecar(service) || PathHomes.StoredFor(state, spec) is not null
-        || (!state.Placements.IsEmpty && SidecarHomes.Contains(service));
+        || (!state.Placements.IsEmpty && SidecarHomes.Contains(service))
+        || (!Dependencies.Of(spec).IsEmpty && (_hasLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading)));
 
     public DataLocation Locate(ServiceTask task)
     {
@@ -103,6 +105,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             foreach (var copy in _draft.CopiesOf(mount.Name))
                 if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(copy))
                     return new([new(copy.Name, []) { Hold = VolumeHolds.TextOf(copy) }], []);
+        if (DumpLoads.AwaitedBy(state, _draft, task, mounts) is { } loading)
+            return new([new(loading.Name, []) { Hold = VolumeHolds.TextOf(loading) }], []);
         foreach (var mount in mounts)
             if (VolumeMounts.IsLocal(mount.Mount) && _reports.ReasonToWait(mount.Name, FailsOver()) is { } reason)
                 return new([new(mount.Name, []) { Hold = reason }], []);

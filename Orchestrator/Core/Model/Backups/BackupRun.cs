@@ -129,4 +129,7 @@ public enum BackupPhase
 
     Succeeded = 8,
     Failed = 9,
+
+    /// <summary>Waits for an isolated task on the new, empty copy, before <see cref="Importing"/>.</summary>
+    Starting = 10,
 }

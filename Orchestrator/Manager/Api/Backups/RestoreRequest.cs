@@ -31,8 +31,12 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             throw ApiException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
         if (_copies.Length > 1)
             throw ApiException.Conflict(RunTransitions.SeveralCopies(name));
-        var source = dto.From is { } from ? BackupRequests.VolumeName(manager.Namespace, from, false) : name;
-        var (writes, command) = (new BackupWrites(manager, state, source), BackupRequests.Command(dto.Command));
+        var source = dto.From is { } from ? BackupRequests.VolumeName(manager.Namespace, from) : name;
+        // The source's policy is removed with its stack, and a new stack usually declares the same repository.
+        var catalog = new BackupCatalog(state);
+        var owner = new[] { source, name }
+            .FirstOrDefault(volume => catalog.PolicyOf(manager.Namespace, volume) is not null, source);
+        var (writes, command) = (new BackupWrites(manager, state, owner), BackupRequests.Command(dto.Command));
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
         var now = manager.Time.GetUtcNow();
@@ -47,15 +51,25 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                     : writes.Admit(BackupRequests.Repository(dto.Repository)),
                 Command = command,
                 CommandAccess = command.IsEmpty ? []
-                    : CommandAuthorization.Authorize(manager, state, other => other == name),
-                MaxDowntime = BackupRequests.DefaultDowntime,
+                    : CommandAuthorization.Authorize(manager, state, name),
+                MaxDowntime = BackupSettings.DefaultDowntime,
             },
         };
-        BackupRequests.VolumeName(manager.Namespace, name, allowsTemplate: false);
+        BackupRequests.VolumeName(manager.Namespace, name);
         if (command.IsEmpty && state.Level >= Formats.DataSafety)
             run = run with { IsAlone = dto.From is not null, ForbiddenVolumes = [.. ForbiddenSiblings()] };
-        if (command.IsEmpty)
+        if (command.IsEmpty && dto is { From: null, Repository: null })
+            run = WithCommandOf(writes.Policy.Settings, run);
+        // A template takes only dumps, whatever their source.
+        if (run.Settings.Command.IsEmpty && BackupPolicy.IsTemplate(name)
+            && (catalog.PolicyOf(manager.Namespace, name) ?? catalog.PolicyOf(manager.Namespace, source)) is { } policy)
+            run = WithCommandOf(policy.Settings, run);
+        if (MemberRestores.Of(manager, state, run, dto) is { } ofMember)
+            return ofMember;
+        if (run.Settings.Command.IsEmpty)
             return run with { NodeId = Target().Id };
+        if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
+            return IntoNewCopy(run, copy);
         if (dto.Node is not null)
             throw ApiException.Bad("a dump is restored in the volume's running task, so --node does not apply");
         CommandTargets.Find(state, run, _copies.FirstOrDefault() ?? throw VolumeView.NotFound(name));
@@ -71,16 +85,59 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     /// <summary>They are in the response, because a client may not wait for the run.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
     {
-        if (run.NodeId is not { } id || state.Node(id) is not { } target)
-            yield break;
         if (SiblingsOf(state, run) is { Length: > 0 } siblings)
             yield return "if they were saved in the same stop, these volumes are restored too: "
                 + string.Join(", ", siblings);
+        foreach (var hazard in HazardsOf(state, run))
+            yield return hazard;
+    }
+
+    public static IEnumerable<string> HazardsOf(StateSnapshot state, BackupRun run)
+    {
+        if (run.Member is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
+            yield break;
+        var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
+        if (copies is [var member] && ReplicaVolumes.IsMember(state, member))
+            yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
+                + "data. This can damage software that replicates its data";
+        if (run.LoadsNewCopy && copies is [var lost] && LoadReadiness.WriterOf(state, lost) is { } writer
+            && UsesHostNetwork(state.SpecOf(writer), target))
+            yield return $"task {state.NameOf(writer)} may listen on the address of node "
+                + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
         if (new RestoreTargets(state, run.Namespace, run.Volume).RefusalBy(target) is { } refusal)
             yield return $"the volume's tasks will wait after the restore, because {refusal}";
-        foreach (var copy in BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume))
+        foreach (var copy in copies)
             if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
                 yield return warning;
+    }
+
+    private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>
+        !node.Description.RunsImages || spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host);
+
+    /// <summary>The command keeps its author's access, so that it gains nothing from the caller's.</summary>
+    private BackupRun WithCommandOf(BackupSettings policy, BackupRun run)
+    {
+        if (policy.RestoreCommand.IsEmpty)
+            return run;
+        CommandAuthorization.Authorize(manager, state, name);
+        var settings = run.Settings with
+        {
+            Command = policy.RestoreCommand, RestoreCommand = policy.RestoreCommand,
+            CommandAccess = policy.CommandAccess,
+        };
+        return run with { Settings = settings };
+    }
+
+    private BackupRun IntoNewCopy(BackupRun run, Volume lost)
+    {
+        ClusterLevel.Require(manager, Formats.DataSafety, "restores of a lost volume from a dump");
+        if (ReplicaVolumes.IsReplicated(state, lost))
+            throw ApiException.Conflict($"volume {name} belongs to a member of replicated software, so a dump could "
+                + $"overwrite newer data. Instead, {ReplicaVolumes.Advice(lost)}");
+        if (LoadReadiness.WriterOf(state, lost) is null)
+            throw ApiException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is none: "
+                + "deploy its service, or scale it up");
+        return run with { NodeId = Target().Id, LoadsNewCopy = true };
     }
 
     /// <summary>The volume's tasks may execute what the snapshot holds.</summary>

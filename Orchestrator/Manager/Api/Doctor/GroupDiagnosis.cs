@@ -39,7 +39,7 @@ internal static class GroupDiagnosis
         return new Finding(Severity.Warn, "quorum", what,
             margin > 0 ? "fault tolerance is reduced" : "the next failure blocks all cluster changes",
             group.Voters < 3 ? "run three or five managers: swarmnet join-token manager"
-            : "bring the missing managers back, or remove them and add new ones");
+            : "bring the missing managers back, or remove them and add new ones: swarmnet node replace NODE");
     }
 
     private static Finding OfLoss(string lost) => new(Severity.Error, "log", $"this manager lost data: {lost}",

@@ -19,6 +19,7 @@ internal sealed class NodeEndpoints(ApiContext context)
         routes.MapGet("/nodes/{id}", InspectAsync).Requires(Verb.Read, "node");
         routes.MapPost("/nodes/{id}/update", UpdateAsync).Requires(Verb.Update, "node");
         routes.MapDelete("/nodes/{id}", RemoveAsync).Requires(Verb.Delete, "node");
+        new ReplacementEndpoints(context).Map(routes);
     }
 
     private Task ListAsync(HttpContext http)

@@ -71,6 +71,19 @@ internal static class NodeWrites
             return removal;
         }, ct);
 
+    /// <summary>The caller has confirmed that the host is off, so its exclusive tasks are released too.</summary>
+    public static Task RemoveDeadAsync(ManagerContext manager, NodeId id, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            if (state.Node(id) is not { } node)
+                return [];
+            DeadNode.RequireDead(state, node);
+            var (group, removal) = (manager.Group.Status, Removal(state, node, manager.Time.GetUtcNow()));
+            return group.MemberOf(id) is null
+                ? removal
+                : ManagerLoss.Decide(state, group, node, force: false).Concat(removal);
+        }, ct);
+
     private static void RequireRoomForManager(StateSnapshot state)
     {
         if (ManagerCount.Problem(state.Nodes.Values) is { } problem)
@@ -100,7 +113,10 @@ internal static class NodeWrites
             throw ApiException.Bad($"node {node.Id} is a cluster manager and is a member of the raft cluster. "
                 + RemainingVoters.Of(group, member => member.Node != node.Id).Text
                 + "It must be demoted to worker before removal"
-                + (node.IsDown ? ", or removed with --force, since it is down" : ""));
+                + (node.IsDown
+                    ? ", or removed with --force, since it is down. To also restore its volumes: swarmnet node replace "
+                        + node.Description.Hostname
+                    : ""));
     }
 
     private static IEnumerable<Change> Removal(StateSnapshot state, Node node, DateTimeOffset now) => state

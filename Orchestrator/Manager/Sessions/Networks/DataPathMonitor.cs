@@ -10,6 +10,11 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);
 
+    public static bool IsProbed(StateSnapshot state, Node node) =>
+        node is { IsDown: true, Number: not 0, Status.HasLeft: false } && state.TasksOn(node.Id).Values.Any(
+            task => !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
+                && (ServiceRoutes.IsWanted(task) || task.Status.IsPrimary));
+
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
@@ -24,10 +29,7 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
         var state = context.Store.Current;
         if (state.Level < Formats.Volumes)
             return;
-        var down = state.Nodes.Values.Where(node => node is { IsDown: true, Number: not 0, Status.HasLeft: false }
-            && state.TasksOn(node.Id).Values.Any(task => !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
-                && (ServiceRoutes.IsWanted(task) || task.Status.IsPrimary)))
-            .ToArray();
+        var down = state.Nodes.Values.Where(node => IsProbed(state, node)).ToArray();
         if (down.Length == 0)
             return;
         var responding = await context.ProbeDataPaths([.. down.Select(node => node.Number)], ct);

@@ -37,7 +37,7 @@ internal static class AssignedVolumes
                     : assignment.RequiredVolumes,
             };
         }
-        return assignment;
+        return DumpLoads.LacksHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }
 
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>

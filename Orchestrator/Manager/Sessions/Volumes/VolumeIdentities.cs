@@ -25,6 +25,7 @@ internal static class VolumeIdentities
                where copy.Removal.Length == 0
                let identity = Signed(state, VolumeIdentity.Of(copy))
                where identity.Replaces(stored[copy.EngineName].FirstOrDefault())
+               where copy.Hold is not { IsLoading: true }
                select new VolumeIdentityUpdate { Volume = VolumeReference.To(copy), Identity = identity },
         ];
     }

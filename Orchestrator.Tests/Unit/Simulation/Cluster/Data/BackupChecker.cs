@@ -102,7 +102,9 @@ internal sealed class BackupChecker(DataScenario scenario)
         if (run.Namespace.Length > 0)
             scenario.Count(Effect.RestoreInNamespace);
         scenario.Count(run.Settings.Command.IsEmpty ? Effect.FileRestore : Effect.DumpRestore);
-        if (run.Settings.Command.IsEmpty)
+        if (run.LoadsNewCopy)
+            scenario.Count(Effect.DumpRestoreOfLostVolume);
+        if (run.Settings.Command.IsEmpty || run.LoadsNewCopy)
             scenario.Writes.Replace(before, snapshot.Volume, snapshot.Content);
         if (scenario.Cluster.IsHealed)
             _restoredAfterHealing.Add(snapshot.Volume);

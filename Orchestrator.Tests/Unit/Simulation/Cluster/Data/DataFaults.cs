@@ -36,6 +36,16 @@ internal sealed class DataFaults(DataScenario scenario)
             scenario.Later(0, 2, StopManagers);
     }
 
+    /// <summary>The restores of <c>node replace</c>. The node stays, so it may return during any phase.</summary>
+    public void Committed(StateSnapshot before, StateSnapshot after)
+    {
+        foreach (var (old, node) in StateChanges.Updated(before.Nodes, after.Nodes))
+            if (node.IsDown && !old.IsDown)
+                foreach (var copy in after.VolumesOn(node.Id).Where(copy => copy.IsActive))
+                    if (copy.PlainName == Specs.DumpedVolume || scenario.OneIn(4))
+                        scenario.Later(0, 2, () => new VolumeCommands(scenario, copy.Name).Restore(node: null));
+    }
+
     /// <summary>Makes the objects the first entry of the managers' log.</summary>
     public void Load(ImmutableArray<IStoreObject> objects)
     {

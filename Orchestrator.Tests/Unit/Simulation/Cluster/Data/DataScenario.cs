@@ -45,6 +45,7 @@ internal sealed class DataScenario
             InUse.Committed(before, after);
             Writes.Committed(before, after);
             Backups.Committed(before, after);
+            Faults.Committed(before, after);
         });
     }
 

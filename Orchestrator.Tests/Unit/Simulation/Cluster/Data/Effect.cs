@@ -4,7 +4,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 internal enum Effect
 {
     StoppedBackup, LiveBackup, DumpBackup, ScheduledBackup, BackupOfEmptiedVolume, SnapshotExpired,
-    FileRestore, DumpRestore, RestoreOfEmptiedVolume, RestoreInNamespace,
+    FileRestore, DumpRestore, DumpRestoreOfLostVolume, RestoreOfEmptiedVolume, RestoreInNamespace,
     Move, MoveByDrain, VolumeReset, StaleCopyRemoved, VolumeRemoved, StandaloneMount,
     Update, Rollback, CanaryPromoted, CanaryRolledBack, Drain, Rebalance, ScaledUp, ScaledDown, Idle, Activated,
     ImageCopied, ImagePruned, SecretRemoved, ConfigRemoved, NetworkRemoved, RemovalRefused,

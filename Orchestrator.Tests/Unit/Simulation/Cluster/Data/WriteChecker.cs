@@ -26,6 +26,9 @@ internal sealed class WriteChecker(DataScenario scenario)
     /// <summary>Names whose reset, removal or restore may not hold. The next write decides.</summary>
     private readonly HashSet<string> _undecided = new(StringComparer.Ordinal);
 
+    /// <summary>No client reaches these tasks, so they acknowledge no writes.</summary>
+    private readonly HashSet<TaskId> _isolated = [];
+
     private long _lastNumber;
 
     public Content NewContent() => new(++_lastNumber, LastWrite: 0);
@@ -37,6 +40,8 @@ internal sealed class WriteChecker(DataScenario scenario)
     /// <summary>One write to all volumes of the container, like a transaction of a database.</summary>
     public void Write(Container container, DiskVolume[] volumes)
     {
+        if (_isolated.Contains(container.TaskId))
+            return;
         var number = ++_lastNumber;
         foreach (var volume in volumes)
             Import(container, volume, volume.Content with { LastWrite = number });
@@ -44,7 +49,7 @@ internal sealed class WriteChecker(DataScenario scenario)
 
     public void Import(Container container, DiskVolume volume, Content content)
     {
-        if (!_abandoned.Contains((container.TaskId, volume.Name)))
+        if (!_abandoned.Contains((container.TaskId, volume.Name)) && !_isolated.Contains(container.TaskId))
         {
             RequireCurrent(container.Assignment.TaskName, volume.Name, volume);
             _expected[volume.Name] = content;
@@ -81,6 +86,13 @@ internal sealed class WriteChecker(DataScenario scenario)
 
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
+        foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
+        {
+            if (task.IsIsolated)
+                _isolated.Add(task.Id);
+            else if (old.IsIsolated)
+                _isolated.Remove(task.Id);
+        }
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
             if (old.Removal.Length > 0 && copy.IsActive)

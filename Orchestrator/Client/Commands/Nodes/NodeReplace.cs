@@ -1,0 +1,134 @@
+using Orchestrator.Client.Commands.Backups;
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Nodes;
+
+/// <summary>
+/// <c>node replace</c>. The node is removed first: it could otherwise return during a restore, and take writes that
+/// the restore then discards.
+/// </summary>
+internal sealed class NodeReplace(Invocation run)
+{
+    /// <summary>Groups of volumes. A namespace admits 16 restores at a time.</summary>
+    private const int GroupsAtOnce = 4;
+
+    /// <summary>The plan lists the snapshots of every volume.</summary>
+    private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(15);
+
+    private readonly List<Lost> _volumes = [];
+    private readonly List<Lost> _failed = [];
+    private readonly List<(NamespaceView View, string Text)> _warnings = [];
+
+    public static CliCommand Build() => new(
+        "node replace",
+        "Remove a dead node, and restore its volumes from their backups on other nodes, in all namespaces.",
+        (run, ct) => new NodeReplace(run).RunAsync(ct))
+    {
+        Examples = ["swarmnet node replace node2"],
+        Usage = "NODE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = NodeClient.Kind,
+        Flags = [Flag.Switch("--force", "Do not ask for confirmation", "-f")],
+    };
+
+    private async Task<int> RunAsync(CancellationToken ct)
+    {
+        var node = await PlanAsync(ct);
+        ShowPlan();
+        run.Error.Write(await run.Api.PathWarningsAsync(node.NodeId, ct));
+        var restores = _volumes.FindAll(lost => lost.Volume is { Reason: null, Included: false });
+        if (!run.IsOn("--force") && (!node.Removed || restores.Count > 0))
+            await Confirmation.AskAsync(run, QuestionFor(node, restores.Count > 0), ct);
+        if (!node.Removed)
+            await run.Api.RemoveDeadNodeAsync(node.NodeId, ct);
+        run.Error.WriteLine($"Node {node.Hostname} is removed from the cluster."
+            + (node.Manager ? " It was a manager. To add another one: swarmnet node promote NODE" : ""));
+        foreach (var batch in restores.GroupBy(lost => (lost.View.Name, lost.Volume.Group)).Chunk(GroupsAtOnce))
+            await RestoreAsync(node, batch.SelectMany(group => group), ct);
+        _failed.AddRange(_volumes.Where(lost => lost.Volume is { Reason: not null, Needed: true }));
+        if (_failed.Count > 0)
+            throw new CliException(ExitCode.Failed,
+                $"these volumes are not restored: {string.Join(", ", _failed.Select(lost => lost.Name))}", null,
+                $"Fix the causes above, and then repeat: swarmnet node replace {node.Hostname}");
+        return ExitCode.Ok;
+    }
+
+    private static string QuestionFor(NodeReplacementDto node, bool restores) =>
+        $"Make sure that {node.Hostname} is powered off. " + (restores
+            ? "Everything written since these backups will be lost. Replace the node?"
+            : "No volume will be restored. Remove the node?");
+
+    private async Task<NodeReplacementDto> PlanAsync(CancellationToken ct)
+    {
+        NodeReplacementDto? plan = null;
+        foreach (var view in await NamespaceView.AllAsync(run, ct))
+        {
+            using var api = new ApiClient(view.Run.Address, run.Context.Clock) { Timeout = PlanTimeout };
+            try
+            {
+                plan = await api.PlanReplacementAsync(plan?.NodeId ?? run.Arguments[0], ct);
+            }
+            catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
+            {
+                throw new CliException(
+                    ExitCode.Failed, "node replace requires version 0.4", null, "Upgrade the managers.");
+            }
+            _volumes.AddRange(plan.Volumes.Select(volume => new Lost(view, volume)));
+            _warnings.AddRange(plan.Warnings.Select(warning => (view, warning)));
+        }
+        return plan!;
+    }
+
+    private void ShowPlan()
+    {
+        var table = new TextTable();
+        table.Add(["VOLUME", "LAST BACKUP", "AGE", "ACTION"]);
+        foreach (var (view, volume) in _volumes)
+        {
+            var name = view.Qualify(volume.Name);
+            table.Add(
+            [
+                name,
+                volume.Snapshot is null ? "-" : BackupReport.Short(volume.Snapshot),
+                volume.SnapshotTime is { } time ? Ages.Ago(time, run.Now) : "-",
+                volume.Reason is null ? $"restore on {volume.Target}" : "leave alone",
+            ]);
+            if (volume.Reason is not null)
+                _warnings.Add((view, $"volume {name} is left alone: {volume.Reason}"));
+        }
+        if (_volumes.Count > 0)
+            table.WriteListTo(run.Out);
+        run.Out.Flush();
+        foreach (var (view, text) in _warnings)
+            (view.IsCurrent ? run : view.Run).Error.WriteLine($"Warning: {text}");
+    }
+
+    private async Task RestoreAsync(NodeReplacementDto node, IEnumerable<Lost> batch, CancellationToken ct)
+    {
+        List<(Lost, BackupResponseDto)> started = [];
+        foreach (var lost in batch)
+            try
+            {
+                started.Add((lost, await lost.View.Run.Api.RestoreLostVolumeAsync(node.NodeId, lost.Volume, ct)));
+            }
+            catch (CliException e)
+            {
+                e.WriteTo(lost.View.Run.Error);
+                _failed.Add(lost);
+            }
+        foreach (var (lost, response) in started)
+        {
+            using var quiet = lost.View.Run.WritingTo(TextWriter.Null);
+            if (await RunProgress.WaitAsync(quiet, lost.Volume.Name, response, ct) != ExitCode.Ok)
+                _failed.Add(lost);
+        }
+    }
+
+    private sealed record Lost(NamespaceView View, LostVolumeDto Volume)
+    {
+        public string Name => View.Qualify(Volume.Name);
+    }
+}

@@ -1,0 +1,55 @@
+using System.Text.Json.Serialization;
+
+namespace Orchestrator.Contracts;
+
+/// <summary>What the replacement of a dead node would do with the volumes of one namespace.</summary>
+public sealed record NodeReplacementDto
+{
+    [JsonPropertyName("NodeID")]
+    public string NodeId { get; set; } = "";
+
+    public string Hostname { get; set; } = "";
+
+    public bool Removed { get; set; }
+
+    public bool Manager { get; set; }
+
+    public IReadOnlyList<LostVolumeDto> Volumes { get; set; } = [];
+
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+public sealed record LostVolumeDto
+{
+    public string Name { get; set; } = "";
+
+    /// <summary>Equal for volumes that share a task. Start all their restores before waiting for one.</summary>
+    public string Group { get; set; } = "";
+
+    public string? Snapshot { get; set; }
+
+    public DateTimeOffset? SnapshotTime { get; set; }
+
+    /// <summary>The host name of the node that gets the volume.</summary>
+    public string? Target { get; set; }
+
+    [JsonPropertyName("TargetID")]
+    public string? TargetId { get; set; }
+
+    /// <summary>The restore of another volume includes this one.</summary>
+    public bool Included { get; set; }
+
+    /// <summary>Why the volume is left alone; absent if it is restored.</summary>
+    public string? Reason { get; set; }
+
+    /// <summary>A service has no ready task without the volume.</summary>
+    public bool Needed { get; set; }
+}
+
+[JsonSerializable(typeof(NodeReplacementDto))]
+[JsonSerializable(typeof(LostVolumeDto))]
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+public sealed partial class NodeReplacementJson : JsonSerializerContext
+{
+    public static NodeReplacementJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,0 +1,64 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>Decides when the database on a new, empty copy can read a dump. Pure.</summary>
+internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
+{
+    /// <summary>For pulling the image and initializing the database.</summary>
+    public static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(15);
+
+    /// <summary>Database images initialize with a temporary server, which a health check may reach.</summary>
+    private static readonly TimeSpan DelayWithCheck = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan DelayWithoutCheck = TimeSpan.FromSeconds(30);
+
+    /// <returns>null if the command can run</returns>
+    public string? ReasonToWait()
+    {
+        if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.Serves) is { } ready)
+        {
+            var hasCheck = HasCheck(state.SpecOf(ready));
+            if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
+                return null;
+            return $"task {state.NameOf(ready)} " + (hasCheck
+                ? "is starting"
+                : $"has no health check, so it gets {DelayWithoutCheck.TotalSeconds:0} s to initialize");
+        }
+        if (WriterOf(state, copy) is not { } writer)
+            return "no task writes to the volume";
+        return $"task {state.NameOf(writer)} is starting"
+            + (writer.Status.Error is { Length: > 0 } error ? $": {error}" : "");
+    }
+
+    /// <returns>why the run waits no longer; null if it may</returns>
+    public string? Failure()
+    {
+        if (RunTransitions.ProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
+            return problem;
+        var siblings = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
+        var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
+            other.IsRestore && other.Namespace == run.Namespace && siblings.Contains(other.Volume)).ToList();
+        if (restores.Find(other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt)
+            is { } failed)
+            return $"the restore of volume {failed.Volume}, which the same task mounts, failed";
+        if (restores.Exists(other => !other.IsOver && other.Phase != BackupPhase.Starting))
+            return null;
+        return now - restores.Append(run).Max(other => other.PhaseStartedAt) > StartLimit
+            ? $"no task became ready on the empty volume in {StartLimit.TotalMinutes:0} minutes: {ReasonToWait()}"
+            : null;
+    }
+
+    /// <summary>A task that can run the restore command, placed or waiting.</summary>
+    public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
+        new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.PlainName)
+            .SelectMany(service => state.TasksOf(service.Id).Values)
+            .Where(task => task.Run == 0 && VolumeMounts.NeedsVolumes(task)
+                && DumpLoads.IsWritten(copy, VolumeMounts.Of(state, task)))
+            .MaxBy(task => task.Meta.CreatedAt);
+
+    private static bool HasCheck(ServiceSpec spec) =>
+        spec.Template.Container.Health is { Test: [not "NONE", ..] } || ProbeOptions.DelaysReadiness(spec.Labels);
+}

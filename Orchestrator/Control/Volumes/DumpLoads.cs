@@ -1,0 +1,105 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// A dump needs a running database, so the name switches to an empty copy before it has its data. That switch is
+/// provisional: its tasks are isolated, and nodes store no identity for it. Pure.
+/// </summary>
+internal static class DumpLoads
+{
+    /// <param name="target">from <see cref="VolumeSwitch.Begin"/>; its first task creates it in the engine</param>
+    public static void Begin(VolumeDraft draft, Volume target, Volume lost)
+    {
+        var hold = target.Hold! with { IsLoading = true };
+        var empty = VolumeSwitch.Complete(draft, target, [lost]);
+        draft.Put(empty with { Hold = hold, IsCreated = false, IsLabelled = false });
+        draft.Put(draft.CopiesOf(lost.Name).First(copy => copy.Key == lost.Key) with { Hold = hold });
+    }
+
+    /// <summary>Lets clients reach the tasks that wait for no other dump.</summary>
+    /// <returns>changes for the transaction that releases the holds</returns>
+    public static IEnumerable<Change> Complete(StateSnapshot state, Volume loaded, DateTimeOffset now)
+    {
+        var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
+        var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
+        // Two loads that end at once must not leave their task to each other.
+        foreach (var other in others)
+            yield return Change.Require(other);
+        foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
+            yield return Change.Update(LacksHostPorts(state, task)
+                ? task.Evicted(new Eviction { Reason = $"volume {loaded.PlainName} is restored", At = now })
+                : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
+    }
+
+    /// <summary>Returns the name to the lost copy. The tasks stay isolated until they have ended.</summary>
+    /// <returns>changes for the same transaction as the draft's</returns>
+    public static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
+    {
+        draft.Put(loading with { IsStale = true, Slots = [], Hold = null });
+        if (LostCopyOf(draft, loading) is { } lost)
+            draft.Put(lost with { IsStale = false, Slots = loading.Slots, Hold = null });
+        return Evictions(state, [loading], now);
+    }
+
+    /// <summary>
+    /// Undoes the loads in a state that is restored from the past. The rows get the lowest generation, so the nodes'
+    /// identities select the new copy again if its load has succeeded since.
+    /// </summary>
+    public static IEnumerable<Change> AfterRecovery(StateSnapshot state)
+    {
+        var loading = state.Volumes.Values.Where(IsLoading).ToArray();
+        if (loading.Length == 0)
+            return [];
+        var now = loading.Max(copy => copy.Meta.UpdatedAt);
+        var draft = new VolumeDraft(state, now);
+        foreach (var copy in loading)
+        {
+            draft.PutKeepingGeneration(
+                copy with { IsStale = true, IsIncomplete = true, Slots = [], Hold = null, StoredGeneration = 1 });
+            if (LostCopyOf(draft, copy) is { } lost)
+                draft.PutKeepingGeneration(
+                    lost with { IsStale = false, Slots = copy.Slots, Hold = null, StoredGeneration = 1 });
+        }
+        return draft.Changes.Concat(Evictions(state, loading, now));
+    }
+
+    public static bool IsLoading(Volume copy) => copy is { IsActive: true, Hold.IsLoading: true };
+
+    /// <summary>A process binds its ports itself, so only those of a container can be withheld.</summary>
+    public static bool LacksHostPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
+        && state.Node(task.NodeId!.Value) is { Description.RunsImages: true }
+        && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
+
+    public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
+        VolumeHolds.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.IsStaying(task));
+
+    /// <summary>Jobs, readers and sidecar services would reach the data without a network, so they wait.</summary>
+    /// <returns>the copy whose load the task waits for, or null</returns>
+    public static Volume? AwaitedBy(
+        StateSnapshot state, VolumeDraft draft, ServiceTask task, ImmutableArray<VolumeMount> mounts)
+    {
+        foreach (var mount in mounts)
+            if (draft.CopiesOf(mount.Name).FirstOrDefault(IsLoading) is { } copy
+                && (task.Run > 0 || !IsWritten(copy, mounts)))
+                return copy;
+        var spec = state.SpecOf(task);
+        foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec))
+            if (state.In(spec.Namespace).ServiceMeant(dependency.Service) is { } source
+                && VolumeMounts.Of(source.Spec, source.Id, Math.Max(1, task.Slot))
+                    .SelectMany(mount => draft.CopiesOf(mount.Name)).FirstOrDefault(IsLoading) is { } copy)
+                return copy;
+        return null;
+    }
+
+    public static bool IsWritten(Volume copy, ImmutableArray<VolumeMount> mounts) =>
+        mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
+
+    private static Volume? LostCopyOf(VolumeDraft draft, Volume loading) =>
+        draft.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Hold.IsLoading: true });
+
+    private static IEnumerable<Change> Evictions(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies
+        .SelectMany(copy => IsolatedUsersOf(state, copy), (copy, task) =>
+            task.Evicted(new Eviction { Reason = $"the restore of volume {copy.PlainName} failed", At = now }))
+        .DistinctBy(task => task.Id).Select(Change.Update);
+}

@@ -1,0 +1,63 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Leader.Backups;
+
+namespace Orchestrator.Manager.Api.Backups;
+
+/// <summary>A run with its chosen snapshot.</summary>
+internal sealed record RestorePreview(BackupRun Run, DateTimeOffset SnapshotTime);
+
+/// <summary>
+/// Runs the checks and the preparation of restores, and stores nothing. The target node reads the repository: the
+/// stored runs would not show that it is lost, or has newer snapshots than a restored cluster state knows.
+/// </summary>
+internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot state)
+{
+    /// <summary>An unreachable server costs its time limit only once for each node.</summary>
+    private readonly Dictionary<(NodeId, BackupRepository), ResticResult> _failures = [];
+
+    /// <param name="state">of one namespace</param>
+    public static BackupRun? OpenRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
+        .Values.FirstOrDefault(run => run is { IsRestore: true, IsOver: false } && run.Volume == volume);
+
+    /// <returns>the volume's own run first, and then those of its set</returns>
+    /// <exception cref="ApiException">the request would be refused</exception>
+    /// <exception cref="BackupRunException">the restore would fail</exception>
+    public async Task<RestorePreview[]> OfAsync(string volume, Node? target, CancellationToken ct)
+    {
+        var run = OpenRestoreOf(state, volume)
+            ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
+        if (run.NodeId is not { } id || state.Node(id) is not { } node)
+            throw BackupRunException.Conflict("an earlier restore has lost its node: try again when it has ended");
+        run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" };
+        var plan = new StepPlan(state, run);
+        foreach (var call in plan.Calls())
+            call.Result = await ListAsync(node.Id, call, ct);
+        if (run.Settings.Repository is { IsFolder: true } folder && plan.Listings[0].Result.Snapshots.IsEmpty)
+            throw BackupRunException.Conflict($"node {node.Description.Hostname} finds no backup in {folder.Location}"
+                + (plan.Result.Error.Length > 0 ? $" ({BackupWorker.Clean(plan.Result.Error)})" : "")
+                + ". If that folder was on the dead host, mount it or a copy of it there, and repeat this command");
+        if (plan.Result.Error is { Length: > 0 } error)
+            throw BackupRunException.Conflict(
+                $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Clean(error)}");
+        var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
+        var members = new RestoreChoice(state, run, history) { WarnsOfSiblings = false }.Decide();
+        return Array.ConvertAll(members, member => new RestorePreview(
+            member, history.SnapshotsOf(member.Source).First(one => one.Id == member.Snapshot).Time));
+    }
+
+    private async Task<ResticResult> ListAsync(NodeId node, StepCall call, CancellationToken ct)
+    {
+        if (_failures.TryGetValue((node, call.Repository), out var known))
+            return known;
+        // A stream with the id of a run in progress would cancel that run's own.
+        var request = call.Request with
+        {
+            RunId = "", Access = RepositorySecrets.Resolve(state, manager.Namespace, call.Repository),
+        };
+        var result = await new ResticExchange(manager.Streams, manager.Time).TryAsync(node, request, ct);
+        if (result.Error.Length > 0)
+            _failures[(node, call.Repository)] = result;
+        return result;
+    }
+}

@@ -1,0 +1,78 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Backups;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Nodes;
+
+/// <summary>The steps of <c>node replace</c>. Each can be repeated: the volumes' rows record what is left.</summary>
+internal sealed class ReplacementEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/nodes/{id}/replacement";
+
+    /// <summary>For the first probe of a node that has just been marked down.</summary>
+    private const int ProbeSeconds = 8;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Path, PlanAsync).Requires(Verb.Read, "volume-backup");
+        routes.MapPost($"{Path}/remove", RemoveAsync).Requires(Verb.Delete, "node");
+        routes.MapPost($"{Path}/restore", RestoreAsync).Requires(Verb.Update, "volume-backup");
+    }
+
+    private async Task PlanAsync(HttpContext http)
+    {
+        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
+        manager.Require(new(Verb.Delete, "node"), "a replacement removes the node");
+        var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
+        for (var waited = 0; waited < ProbeSeconds && MayRunTasks(manager.Store.Current); waited++)
+            await Task.Delay(TimeSpan.FromSeconds(1), manager.Time, ct);
+        var state = manager.State;
+        if (state.Node(dead.Id) is { } node)
+            DeadNode.RequireDead(state.Unscoped, node);
+        var plan = await new ReplacementPlan(manager, state, dead).CreateAsync(ct);
+        await Respond.JsonAsync(http, plan, NodeReplacementJson.Wire.NodeReplacementDto);
+
+        bool MayRunTasks(StateSnapshot all) => all.Node(dead.Id) is { } known && DeadNode.MayRunTasks(all, known);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
+        await NodeWrites.RemoveDeadAsync(manager, dead.Id, http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    /// <summary>Returns a new run, the one in progress, or none if the volume has left the node.</summary>
+    private async Task RestoreAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var volume = await RequestBody.ReadAsync(http, NodeReplacementJson.Wire.LostVolumeDto);
+        var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
+        var request = new VolumeRestoreDto { Snapshot = volume.Snapshot, Node = volume.TargetId };
+        BackupRun? run = null;
+        await manager.UntilAcceptedAsync(state =>
+        {
+            if (state.Node(dead.Id) is not null)
+                throw ApiException.Conflict($"node {dead.Hostname} must be removed before its volumes are restored");
+            run = RestorePreviews.OpenRestoreOf(state, volume.Name);
+            var lost = Array.Find(
+                BackupCatalog.ActiveCopies(state, manager.Namespace, volume.Name), copy => copy.NodeId == dead.Id);
+            if (run is not null || lost is null)
+                return [];
+            run = new RestoreRequest(manager, state, volume.Name, request).ToRun();
+            // Writing the row refuses a concurrent request, whose restore would discard the writes after this one.
+            return [Change.Create(run), Change.Update(lost)];
+        }, http.RequestAborted);
+        manager.Audit?.Name = volume.Name;
+        var response = new BackupResponseDto { Runs = run is null ? [] : [BackupMapper.Write(run, manager.State)] };
+        await Respond.JsonAsync(http, response, VolumeBackupJson.Wire.BackupResponseDto);
+    }
+}
