@@ -67,6 +67,7 @@ public sealed partial class Agent : IDisposable
             StatusChanged = outbox.Put,
             CallFailed = CallFailed,
         });
+        _calls.Seeds.Tasks = runners.Records;
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
         _logSinks = LogSink.Loops(context, runners.Records);

@@ -87,6 +87,34 @@ public sealed class ClusterEngineTests
         Assert.That(Changes(_near), Is.Empty);
     }
 
+    [TestCase("/_ping", "DELETE", "both", true)]
+    [TestCase("/_ping", "GET", "a/json", false)]
+    [TestCase("/containers/both/json", "GET", "both/json", true)]
+    [TestCase("/containers/a/json", "DELETE", "a", false)]
+    [TestCase("/containers/both/json", "DELETE", "manager1/both", false)]
+    public async Task A_name_that_a_down_node_may_have_is_ambiguous(string earlier, string method, string path, bool isRefused)
+    {
+        await _host.GetAsync(earlier);
+        var far = _host.State.Node(Far)!;
+        await _host.ApplyAsync(Change.Update(far with { Status = far.Status with { State = NodeState.Down } }));
+        var response = await _host.SendAsync(method, $"/containers/{path}");
+        Assert.That(response.Status == 409, Is.EqualTo(isRefused), response.Body);
+        Assert.That(Changes(_near).Length > 0, Is.EqualTo(method == "DELETE" && !isRefused));
+    }
+
+    [TestCase("containers", "ContainersDeleted")]
+    [TestCase("images", "ImagesDeleted")]
+    [TestCase("volumes", "VolumesDeleted")]
+    [TestCase("build", "CachesDeleted")]
+    public async Task A_prune_shows_the_Docker_CLI_which_nodes_it_skipped(string kind, string list)
+    {
+        var far = _host.State.Node(Far)!;
+        await _host.ApplyAsync(Change.Update(far with { Status = far.Status with { State = NodeState.Down } }));
+        _host.Client.DefaultRequestHeaders.Clear();
+        _host.Client.DefaultRequestHeaders.UserAgent.ParseAdd("Docker-Client/28.0.0");
+        Assert.That($"{(await _host.SendAsync("POST", $"/{kind}/prune")).Json[list]}", Does.Contain("nothing on far"));
+    }
+
     [TestCase("nfs", 201)]
     [TestCase("typo", 404)]
     public async Task A_volume_needs_a_driver_that_some_node_has(string driver, int status) => Assert.That(

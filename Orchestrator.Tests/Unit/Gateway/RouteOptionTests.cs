@@ -36,6 +36,57 @@ internal sealed class RouteOptionTests : RouteFixture
         Assert.That(Host.State.Services, Is.Empty);
     }
 
+    [TestCase("a.test", "/admin", "its domains require no login, except under /admin")]
+    [TestCase("a.test/admin", "/admin", "")]
+    [TestCase("a.test", "a.test/", "")]
+    public async Task The_warning_about_a_removed_login_excepts_protected_paths(string domain, string kept, string warning)
+    {
+        await CreateSecretAsync("users", Passwords);
+        await RunAsync(Create("web", $"--domain {domain} --domain-basic-auth users"), "--domain-option", $"{kept} basic-auth=users");
+        var removal = await SucceedAsync(Update("web", "--label-rm swarmnet.domain.basic-auth"));
+        Assert.That(removal.Error, warning.Length > 0 ? Does.Contain(warning) : Does.Not.Contain("no login"));
+    }
+
+    [TestCase("shop", 0)]
+    [TestCase("blog", 2)]
+    public async Task An_authentication_service_in_use_is_removed_only_with_its_users(string stackOfUser, int remaining)
+    {
+        const string Stack = "--label com.docker.stack.namespace";
+        await SucceedAsync(Create("sso", $"{Stack}=shop --domain sso.test"));
+        await SucceedAsync(Create("web", $"{Stack}={stackOfUser} --domain a.test --domain-forward-auth http://sso"));
+        Assert.That((await RunAsync("service rm sso")).Error, Does.Contain("authenticates the requests of web"));
+        await RunAsync("stack rm -d shop");
+        Assert.That(Host.State.Services, Has.Count.EqualTo(remaining));
+    }
+
+    [Test]
+    public async Task A_LoadBalancer_beside_an_Ingress_avoids_only_the_current_ports_of_the_gateway()
+    {
+        await SucceedAsync("gateway update --http-port 8080 --https-port 8443");
+        var folder = new StackFolder(Address, """
+            apiVersion: v1
+            kind: Pod
+            metadata: { name: web, labels: { app: web } }
+            spec: { containers: [{ name: web, image: app }] }
+            ---
+            apiVersion: v1
+            kind: Service
+            metadata: { name: web }
+            spec: { type: LoadBalancer, selector: { app: web }, ports: [{ name: a, port: 80 }, { name: b, port: 8443 }] }
+            ---
+            apiVersion: networking.k8s.io/v1
+            kind: Ingress
+            metadata: { name: web }
+            spec:
+              rules:
+                - host: a.test
+                  http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: web, port: { number: 80 } } } }] }
+            """);
+        var outcome = await folder.RunAsync("deploy -d -c compose.yaml --resolve-image never shop");
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+        Assert.That(Host.State.ServiceNamed("shop_web")!.Spec.Endpoint!.Ports.Select(port => port.Published), Is.EquivalentTo([80, 0]));
+    }
+
     [Test]
     public async Task An_older_node_blocks_the_options()
     {

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -12,6 +13,23 @@ public sealed class PeerImageTests
     private static readonly string Image = "reg.test:5000/team/app:1@sha256:" + new string('a', 64);
 
     private readonly ControlPlane _plane = new();
+
+    [Test]
+    public void A_node_stays_a_source_while_its_service_has_no_replicas()
+    {
+        _plane.Propose(new Transaction { Format = Formats.DataSafety });
+        AddNode("a");
+        var web = _plane.AddService("web", 1, spec => WithImage(spec));
+        _plane.Converge();
+        _plane.Scale(web, 0);
+        _plane.Converge();
+        Assert.That(_plane.State.Tasks, Is.Empty);
+        AddNode("b");
+        AddNode("c");
+        _plane.Scale(web, 3);
+        _plane.Settle();
+        Assert.That(Sources(web), Is.EqualTo(["a"]));
+    }
 
     [Test]
     public void Only_the_same_service_supplies_its_image_and_only_to_its_nodes()

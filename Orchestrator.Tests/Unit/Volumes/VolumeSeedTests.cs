@@ -61,9 +61,20 @@ public sealed class VolumeSeedTests
     {
         Seed("a=first").Apply(0, 0);
         using var mount = VolumeEntry.OpenSubpath(_volume, "a");
-        new VolumeSeed(_volume, Entries("a=2")) { IsMountedFile = true }.Apply(0, 0);
+        new VolumeSeed(_volume, Entries("a=2")) { Mounted = ["a"] }.Apply(0, 0);
         File.AppendAllText(mount.HandlePath, "+data");
         Assert.That(Content, Is.EqualTo("a=2+data"));
+    }
+
+    [TestCase("a=2 d d/b=2", true, "a=2 d/b=2+data")]
+    [TestCase("a=2", false, "a=1 d/b=1+data")]
+    public void A_write_to_a_file_that_is_mounted_out_of_a_folder_is_kept(string upload, bool isApplied, string expected)
+    {
+        Seed("a=1 d d/b=1").Apply(0, 0);
+        using var mount = VolumeEntry.OpenSubpath(_volume, "d/b");
+        var result = new VolumeSeed(_volume, Entries(upload)) { Mounted = ["d/b"] }.Apply(0, 0);
+        File.AppendAllText(mount.HandlePath, "+data");
+        Assert.That((result, Content), Is.EqualTo((isApplied, expected)));
     }
 
     [Test]

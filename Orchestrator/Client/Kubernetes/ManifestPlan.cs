@@ -20,6 +20,8 @@ public sealed record ManifestInput
 
     /// <summary>Null if the files are checked without a cluster, where any object may exist.</summary>
     public IReadOnlyList<ExistingObject>? Existing { get; init; } = [];
+
+    public GatewayPortsDto Gateway { get; init; } = new();
 }
 
 /// <param name="Namespaces">ordered by name</param>

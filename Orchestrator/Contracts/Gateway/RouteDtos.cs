@@ -90,6 +90,17 @@ public sealed record GatewaySettingsDto
     public IReadOnlyList<string>? Warnings { get; set; }
 }
 
+/// <summary>The TCP ports of the nodes that services cannot publish while any domain exists.</summary>
+public sealed record GatewayPortsDto
+{
+    [JsonPropertyName("HTTPPort")]
+    public uint HttpPort { get; set; } = 80;
+
+    [JsonPropertyName("HTTPSPort")]
+    public uint HttpsPort { get; set; } = 443;
+}
+
+[JsonSerializable(typeof(GatewayPortsDto))]
 [JsonSerializable(typeof(IReadOnlyList<RouteDto>))]
 [JsonSerializable(typeof(GatewaySettingsDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

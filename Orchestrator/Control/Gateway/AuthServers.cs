@@ -64,6 +64,10 @@ internal static class AuthServers
 
     public static bool IsServer(StateSnapshot state, ServiceId id) => LinksOf(state).Contains(id);
 
+    /// <summary>In all namespaces.</summary>
+    public static IEnumerable<Service> UsersOf(StateSnapshot state, ServiceId server) =>
+        LinksOf(state)[server].Select(link => link.User).Distinct().Select(id => state.Unscoped.Service(id)!);
+
     /// <summary>The ids of the services at both ends of each address that resolves differently.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
     {

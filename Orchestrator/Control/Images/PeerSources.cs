@@ -16,9 +16,12 @@ internal sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             return new([], "no task of this node needs a copy");
         // A node keeps the image after its task has ended, as in a drain.
         var holders = state.TasksOf(service.Id).Values
-            .Where(task => task.Status.State == TaskState.Running || task.Status.Container?.ContainerId.Length > 0)
-            .Where(task => task.NodeId is { } id && id != target.Id && Uses(task))
-            .Select(task => task.NodeId!.Value).Distinct()
+            .Where(FormerNodes.HasHadImage)
+            .Where(task => task.NodeId is not null && Uses(task))
+            .Select(task => task.NodeId!.Value)
+            .Union(state.RevisionsOf(service.Id).Where(revision => revision.Spec.Template.AllImages().Contains(image))
+                .SelectMany(revision => revision.FormerNodes))
+            .Where(id => id != target.Id)
             .Select(id => state.Node(id)).OfType<Node>()
             .Where(node => node.IsReady && ImageCatalog.PeerSkipReason(node) is null
                 && node.Description.Platform == target.Description.Platform)

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
@@ -53,6 +54,10 @@ internal sealed class InUse(StateSnapshot state)
 
     public IEnumerable<Service> ServicesOf(NetworkId network) =>
         ByNetwork[network.Value].DistinctBy(service => service.Id);
+
+    /// <summary>The other services, of any namespace, whose routes use this one for forward authentication.</summary>
+    public IEnumerable<Service> ServicesOf(Service server) =>
+        AuthServers.UsersOf(state, server.Id).Where(user => user.Id != server.Id);
 
     /// <summary>By a service, or by a task, container or service name with an address on it.</summary>
     public bool IsUsed(NetworkId network) =>

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Store;
 
@@ -52,7 +53,11 @@ public static class ServiceReconciler
             : [Change.Require(service)];
         return decision with
         {
-            Changes = [.. basis, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service)],
+            Changes =
+            [
+                .. basis, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service),
+                .. FormerNodes.Record(context.State, service, decision.Changes),
+            ],
         };
     }
 

@@ -24,11 +24,11 @@ internal sealed class VolumeSeed(string directory, IReadOnlyList<BundleEntry> en
 
     private readonly string _digest = Hash(Encoding.UTF8.GetBytes(string.Concat(entries.Select(VersionOf))));
 
-    /// <summary>A running container mounts the volume's only file.</summary>
-    public bool IsMountedFile { get; init; }
+    /// <summary>Entries that containers mount by subpath. Writes to a replaced or deleted one would be lost.</summary>
+    public IReadOnlyCollection<string> Mounted { get; init; } = [];
 
     /// <summary>Completes an interrupted call. Other tasks may use the volume meanwhile.</summary>
-    /// <returns>false if the volume has data, or a task has a file open for writing that the upload changes</returns>
+    /// <returns>false if the volume has data, or a task writes to a changed file or mounts a dropped entry</returns>
     public bool Apply(uint user, uint group)
     {
         var record = ReadRecord();
@@ -41,17 +41,20 @@ internal sealed class VolumeSeed(string directory, IReadOnlyList<BundleEntry> en
         var outdated = present.ExceptBy(entries.Select(VersionOf), VersionOf).ToList();
         if (!outdated.TrueForAll(entry => entry.Kind == BundleKind.Folder || writer.IsUntouched(entry)))
             return false;
+        var dropped = outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse().ToList();
+        if (dropped.Exists(entry => Mounted.Contains(entry.Name)))
+            return false;
         WriteRecord(writer, Incomplete, present.Concat(entries));
         var isComplete = true;
-        foreach (var dropped in outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse())
-            isComplete &= writer.TryDelete(dropped);
+        foreach (var entry in dropped)
+            isComplete &= writer.TryDelete(entry);
         var replaced = outdated.ToDictionary(KeyOf);
         foreach (var entry in entries.ExceptBy(present.Select(VersionOf), VersionOf))
         {
             var old = replaced.GetValueOrDefault(KeyOf(entry));
             if (entry.Kind == BundleKind.Folder)
                 writer.Write(entry);
-            else if (IsMountedFile && old is not null)
+            else if (old is { Kind: BundleKind.Regular } && Mounted.Contains(old.Name))
                 isComplete &= writer.TryOverwrite(old, entry);
             else
                 isComplete &= writer.TryReplace(old, entry);

@@ -29,7 +29,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private readonly SemaphoreSlim _stops = new(agent.Options.Parallelism * StopsForEachCall);
     private readonly PodInspector _pods = new(agent);
     private readonly GracefulStop _graceful = new(agent);
-    private readonly TaskSeeds _seeds = new(agent);
+
+    public TaskSeeds Seeds { get; } = new(agent);
 
     public TaskScratch Scratch { get; } = new(agent);
 
@@ -214,7 +215,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     {
         agent.Files.Require(task.TaskId, task.Template.Container, member?.Name ?? "");
         agent.Files.RequireAccount(task);
-        var notice = await _seeds.ApplyAsync(task, member?.Name ?? "", ct);
+        var notice = await Seeds.ApplyAsync(task, member?.Name ?? "", ct);
         if (task.Template.Container.Mounts.Any(PodFeatures.IsScratch))
             await Scratch.CreateAsync(Scratch.Plan(task, member, TemplateContext.Of(task, node())), starts: true, ct);
         return notice;

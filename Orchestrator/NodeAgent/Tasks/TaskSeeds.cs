@@ -16,6 +16,9 @@ internal sealed class TaskSeeds(AgentContext agent)
 
     private readonly KeyedGate _volumes = new();
 
+    /// <summary>The tasks of this node.</summary>
+    public Func<ImmutableArray<TaskRecord>> Tasks { get; set; } = static () => [];
+
     /// <summary>Just before the start, when a predecessor that writes to the volume has stopped.</summary>
     /// <param name="task">the view of the container</param>
     /// <returns>a notice for the task; empty if all volumes have their uploads</returns>
@@ -33,7 +36,7 @@ internal sealed class TaskSeeds(AgentContext agent)
             using var turn = await _volumes.EnterAsync(mount.Source, ct);
             try
             {
-                var seed = await SeedAsync(mount, uploads.EntriesOf(secret), ct);
+                var seed = await SeedAsync(task.TaskId, mount, uploads.EntriesOf(secret), ct);
                 if (!await TryApplyAsync(seed, secret, ct))
                     blocked.Add(secret.UploadTarget());
             }
@@ -46,7 +49,7 @@ internal sealed class TaskSeeds(AgentContext agent)
         return blocked.Count == 0
             ? ""
             : $"{UploadNames.NotApplied} to {string.Join(", ", blocked)}, because a task has written data there or "
-                + "has a file open";
+                + "has a file open or mounted";
     }
 
     private async Task<bool> TryApplyAsync(VolumeSeed seed, FileReference secret, CancellationToken ct)
@@ -62,7 +65,8 @@ internal sealed class TaskSeeds(AgentContext agent)
     }
 
     /// <summary>The preparation has verified that this is the current copy.</summary>
-    private async Task<VolumeSeed> SeedAsync(Mount mount, List<BundleEntry> entries, CancellationToken ct)
+    private async Task<VolumeSeed> SeedAsync(
+        TaskId starting, Mount mount, List<BundleEntry> entries, CancellationToken ct)
     {
         var volume = new VolumeReference
         {
@@ -70,12 +74,24 @@ internal sealed class TaskSeeds(AgentContext agent)
         };
         if (agent.Runtime is not IVolumeRuntime runtime || await runtime.LocateVolumeAsync(volume, ct) is not { } path)
             throw new IOException("the volume does not exist");
-        return new VolumeSeed(path, Placed(entries, mount))
-        {
-            IsMountedFile = entries is [{ Kind: BundleKind.Regular }]
-                && await runtime.FindVolumeUserAsync(volume, ct) is not null,
-        };
+        var placed = Placed(entries, mount);
+        var mounted = SubpathsInUse(mount.Source, starting);
+
+        // The user of a volume's only file need not be a task.
+        if (placed is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
+            mounted.Add(file.Name);
+        return new VolumeSeed(path, placed) { Mounted = mounted };
     }
+
+    /// <param name="volume">the engine's name</param>
+    private HashSet<string> SubpathsInUse(string volume, TaskId starting) =>
+    [
+        .. from task in Tasks()
+           where task.Assignment.TaskId != starting && task.Status.State is TaskState.Starting or TaskState.Running
+           from mount in task.Assignment.Template.AllContainers().SelectMany(container => container.Mounts)
+           where SubpathMounts.IsSubpath(mount) && EngineNames.Of(task.Assignment.Namespace, mount.Source) == volume
+           select mount.Volume!.Subpath,
+    ];
 
     /// <summary>A single file is named by the mount's subpath.</summary>
     private static List<BundleEntry> Placed(List<BundleEntry> entries, Mount mount)

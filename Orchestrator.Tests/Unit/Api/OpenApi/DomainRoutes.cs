@@ -20,6 +20,10 @@ internal static class DomainRoutes
         {
             Response = RouteBody.Of(RouteJson.Wire.GatewaySettingsDto),
         },
+        new("GET /swarmnet/v1/gateway/ports", "getGatewayPorts", "Show the gateway's ports")
+        {
+            Response = RouteBody.Of(RouteJson.Wire.GatewayPortsDto),
+        },
         new("POST /swarmnet/v1/gateway/update", "updateGateway", "Change the gateway's settings")
         {
             Request = RouteBody.Of(RouteJson.Wire.GatewaySettingsDto), Errors = [400, 409, 500],

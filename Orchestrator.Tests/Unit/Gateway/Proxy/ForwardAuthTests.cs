@@ -33,6 +33,15 @@ internal sealed class ForwardAuthTests
     public async Task DownAsync() => await _rig.DisposeAsync();
 
     [Test]
+    public async Task The_Host_header_for_a_service_of_a_stack_is_a_valid_host_name()
+    {
+        _rig.Apply(new LabelledSites().Add("auth_sso", null, [_sso.Spec])
+            .Add("shop", Host, [_shop.Spec], $"forward-auth=http://auth_sso:{_sso.Spec.HttpPort}/").Config);
+        await _rig.SendAsync();
+        Assert.That(_sso.Headers["Host"], Is.EqualTo($"auth-sso:{_sso.Spec.HttpPort}"));
+    }
+
+    [Test]
     public async Task An_approved_request_keeps_its_body_and_gains_the_listed_headers()
     {
         using var response = await _rig.ResponseAsync("/cart?x=1", "POST", "order", "Cookie: session=1", "Host: SHOP.test.:81");

@@ -1,7 +1,9 @@
 using System.IO.Compression;
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Tests.Support.Gateway.Proxy;
 using static Orchestrator.Tests.Support.Gateway.Proxy.ProxyRig;
@@ -113,6 +115,20 @@ internal sealed class RouteContentTests
         Assert.That((await request.ReadLineAsync(), tls.TargetHostName), Is.EqualTo(("GET / HTTP/1.1", Host)));
         await tls.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"u8.ToArray());
         Assert.That(await response, Is.EqualTo("200 ok"));
+    }
+
+    [TestCase("true", "HTTP/1.1 400 Bad Request\r\n\r\n", "remove --domain-backend-tls")]
+    [TestCase("false", "\u0015\u0003\u0001\0\u0002\u0002F", "add --domain-backend-tls")]
+    public async Task A_mismatch_of_TLS_names_the_option(string usesTls, string fromTask, string advice)
+    {
+        using var listener = _rig.ServeRaw();
+        Apply([TaskAt("shop", ((IPEndPoint)listener.LocalEndpoint).Port)], $"backend-tls={usesTls}");
+        var response = _rig.SendAsync();
+        using var connection = await listener.AcceptSocketAsync().WaitAsync(Eventually.Patience);
+        await connection.ReceiveAsync(new byte[8192]);
+        await connection.SendAsync(Encoding.ASCII.GetBytes(fromTask));
+        connection.Shutdown(SocketShutdown.Send);
+        Assert.That(await response, Does.StartWith("502").And.Contain(advice));
     }
 
     private static async Task<StreamReader> DecodeAsync(HttpResponseMessage response, string coding)

@@ -20,6 +20,19 @@ internal static class RouteClient
     public static Task<ApiDocument<GatewaySettingsDto>> InspectGatewayAsync(this ApiClient api, CancellationToken ct) =>
         api.GetDocumentAsync(Settings, () => RouteJson.Wire.GatewaySettingsDto, ct);
 
+    /// <summary>An older daemon always uses the default ports.</summary>
+    public static async Task<GatewayPortsDto> GatewayPortsAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.GetAsync($"{Settings}/ports", () => RouteJson.Wire.GatewayPortsDto, ct);
+        }
+        catch (CliException e) when (e.Status == 403 || LegacyErrors.IsUnknownRoute(e, run.Address))
+        {
+            return new GatewayPortsDto();
+        }
+    }
+
     public static Task UpdateGatewayAsync(this ApiClient api, GatewaySettingsDto settings, CancellationToken ct) =>
         api.PostAsync($"{Settings}/update", ApiBody.Of(settings, RouteJson.Wire.GatewaySettingsDto), ct);
 }

@@ -17,7 +17,7 @@ internal sealed record AppliedPlan(
     /// <exception cref="ComposeException">errors in the other objects</exception>
     public static AppliedPlan Of(
         string space, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> mayLeaveOut,
-        IReadOnlyList<ExistingObject> existing)
+        IReadOnlyList<ExistingObject> existing, GatewayPortsDto? gateway = null)
     {
         var objects = stored.ToDictionary(one => one.Source.Path, StringComparer.Ordinal);
         var read = new Dictionary<string, Manifest>(StringComparer.Ordinal);
@@ -27,7 +27,7 @@ internal sealed record AppliedPlan(
             {
                 foreach (var (path, one) in objects.Where(pair => !read.ContainsKey(pair.Key)))
                     read[path] = one.Read();
-                return Translate(space, objects.Keys.Select(path => read[path]).Concat(given), existing)
+                return Translate(space, objects.Keys.Select(path => read[path]).Concat(given), existing, gateway)
                     with { Invalid = invalid.ToImmutable() };
             }
             catch (ComposeException e)
@@ -45,7 +45,7 @@ internal sealed record AppliedPlan(
     }
 
     private static AppliedPlan Translate(
-        string space, IEnumerable<Manifest> manifests, IReadOnlyList<ExistingObject> existing)
+        string space, IEnumerable<Manifest> manifests, IReadOnlyList<ExistingObject> existing, GatewayPortsDto? gateway)
     {
         var input = new ManifestInput
         {
@@ -55,6 +55,7 @@ internal sealed record AppliedPlan(
             Manifests = [.. manifests.OrderBy(one => KubeName.Of(one).Origin, StringComparer.Ordinal)],
             IsIncremental = true,
             Existing = existing,
+            Gateway = gateway ?? new(),
         };
         var plan = input.Manifests.IsEmpty ? new ManifestPlan([], []) : ManifestPlanner.Plan(input);
         var own = plan.Namespaces.FirstOrDefault(one => one.Namespace == space);

@@ -42,9 +42,12 @@ internal static partial class ManifestFiles
     /// <summary>Prints the warnings.</summary>
     public static ManifestPlan Plan(
         Invocation run, string stack, string space, ImmutableArray<Manifest> manifests,
-        IReadOnlyList<ExistingObject>? existing)
+        IReadOnlyList<ExistingObject>? existing, GatewayPortsDto? gateway = null)
     {
-        var input = new ManifestInput { Stack = stack, Namespace = space, Manifests = manifests, Existing = existing };
+        var input = new ManifestInput
+        {
+            Stack = stack, Namespace = space, Manifests = manifests, Existing = existing, Gateway = gateway ?? new(),
+        };
         var plan = ComposeFiles.Read(run, () => ManifestPlanner.Plan(input), areManifests: true);
         ComposeFiles.Tell(run, plan.Warnings);
         return plan;
@@ -63,7 +66,7 @@ internal static partial class ManifestFiles
             if (files.IsStandardInput(path) && IsBlank(content))
                 throw CliException.Usage(
                     "standard input is empty, so nothing was sent", null, "Check the command before the pipe.");
-            if (!ManifestReader.IsManifest(content) && ComposeKey().IsMatch(TextOf(content) ?? ""))
+            if (ComposeKey().IsMatch(TextOf(content) ?? "") && !ManifestReader.IsManifest(content))
                 problems.Error(place, "this is a Compose file, which cannot be mixed with Kubernetes manifests or "
                     + $"read from a folder: deploy it with swarmnet stack deploy -c {place} STACK");
             contents.Add(new ManifestFile(place.Source, content));

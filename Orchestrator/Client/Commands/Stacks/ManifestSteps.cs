@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Commands.Kubernetes;
 using Orchestrator.Client.Kubernetes;
 
@@ -14,8 +15,10 @@ internal static class ManifestSteps
             .Select(one => one.Namespace.Length > 0 ? one.Namespace : targets.Current);
         foreach (var name in names.Distinct().Where(targets.Exists))
             states[name] = await targets.ReadStateAsync(name, isDefined: false, ct);
+        var gateway = await RouteClient.GatewayPortsAsync(
+            targets.In(states.Keys.FirstOrDefault(TargetNamespaces.Default)), ct);
         var plan = ManifestFiles.Plan(targets.In(targets.Current), stack, targets.Current, manifests,
-            [.. states.SelectMany(pair => ExistingObjects.In(pair.Key, pair.Value, stack))]);
+            [.. states.SelectMany(pair => ExistingObjects.In(pair.Key, pair.Value, stack))], gateway);
         var steps = new List<NamespaceStep>();
         foreach (var space in plan.Namespaces)
         {

@@ -13,7 +13,7 @@ internal sealed class NodePorts
     {
         var ports = new NodePorts();
         if (set.Workloads.Exists(workload => workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)))
-            foreach (var port in (uint[])[GatewayRules.HttpPort, GatewayRules.HttpsPort])
+            foreach (var port in (uint[])[set.Gateway.HttpPort, set.Gateway.HttpsPort])
                 ports._owners[("tcp", port)] = "the gateway";
         foreach (var workload in set.Workloads)
             foreach (var port in workload.Ports)

@@ -41,6 +41,8 @@ internal sealed class ObjectSet(ManifestInput input, string space, IEnumerable<K
 
     public string Stack => input.Stack;
 
+    public GatewayPortsDto Gateway => input.Gateway;
+
     public List<Workload> Workloads { get; } = [];
 
     /// <summary>Ordered by name, so that the plan does not depend on the order of the files.</summary>

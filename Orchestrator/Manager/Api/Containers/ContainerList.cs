@@ -68,6 +68,9 @@ internal static class ContainerList
         // A pod is shown by its main container.
         JsonNode[] containers = [.. list.Items().Where(container => http.Flag("all") || !IsPodMember(container))];
         (list as JsonArray)?.Clear();
+        foreach (var container in containers.Where(one => one.Field("Labels").Text(LabelNames.TaskId).Length == 0))
+            foreach (var name in container.Texts("Names"))
+                ContainerLocator.NoteName(view, engine, name.TrimStart('/'), exists: true);
         Array.ForEach(containers, SecretRedaction.OfListed);
         await NetworkIds.ToClientAsync(view, engine, containers, http.RequestAborted);
         return containers;

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Engines;
@@ -47,13 +48,19 @@ internal static class ContainerLocator
         return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(missing);
     }
 
+    /// <summary>A recorded container is no namesake: its name follows the record to another node.</summary>
+    public static void NoteName(EngineView view, NodeEngine engine, string name, bool exists)
+    {
+        var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
+        engine.ContainerNames.Note(name, exists && record?.NodeId != engine.Node?.Id);
+    }
+
     private static async Task<LocatedContainer> SearchAsync(
         EngineView view, string text, string missing, CancellationToken ct)
     {
         if (view.Of(view.Clients.Recall(text) ?? NodeOf(view.Manager!.Store.Current, text)) is { } known)
             return new(view, known, text);
-        var results = await view.SearchAsync(
-            engine => engine.FindAsync($"/containers/{Uri.EscapeDataString(text)}/json", ct), ct);
+        var results = await view.SearchAsync(engine => InspectAsync(view, engine, text, ct), ct);
         if (view.Manager!.Store.Current.Named(StoredKinds.Standalones, text) is { ContainerId.Length: > 0 } record
             && record.Name == text && view.Of(record.NodeId) is { } recorded
             && results.Missing.Any(result => result.Engine == recorded))
@@ -66,8 +73,31 @@ internal static class ContainerLocator
             throw results.NotFound(missing); // "db" may be a name on the unreachable node
         results.RequireUnique("container", text);
         var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(missing);
+        if (container.Text("Name") == $"/{text}")
+            RequireNoNamesake(view, results, text);
         view.Clients.Remember(container.Text("Id"), holder);
         return new(view, holder, container.Text("Id"));
+    }
+
+    private static async Task<JsonNode?> InspectAsync(
+        EngineView view, NodeEngine engine, string text, CancellationToken ct)
+    {
+        var container = await engine.FindAsync($"/containers/{Uri.EscapeDataString(text)}/json", ct);
+        NoteName(view, engine, text, exists: container.Text("Name") == $"/{text}");
+        return container;
+    }
+
+    /// <summary>
+    /// An outage must not make an ambiguous name unique. A name that was given directly on an engine may exist on any
+    /// node, so a write needs evidence that a down node lacks it.
+    /// </summary>
+    private static void RequireNoNamesake(EngineView view, EngineResults<JsonNode> results, string name)
+    {
+        var needsEvidence = view.IsWrite && view.Manager!.Store.Current.Named(StoredKinds.Standalones, name) is null;
+        foreach (var (engine, _) in results.Missing)
+            if (engine.ContainerNames.Had(name) ?? (needsEvidence && engine.Node is { IsDown: true }))
+                throw ApiException.Conflict($"node {engine.Name} is unreachable, and may also have a container {name}: "
+                    + $"for the reachable one, use {results.Found[0].Engine.Name}/{name}");
     }
 
     private static NodeId? NodeOf(StateSnapshot state, string text)

@@ -33,7 +33,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
         ? throw new ApiException(StatusCodes.Status508LoopDetected,
             "the socket that --docker-host names is served by swarmnet: name the Docker engine's own socket")
         : RawConnection.KindOf(http) == ApiSocketKind.Own && context.Manager is { } manager
-            ? OfCluster(manager)
+            ? OfCluster(manager) with { IsWrite = http.Request.Method is not ("GET" or "HEAD") }
             : new EngineView(this, null, Local is { } local ? [local] : []);
 
     public EngineView OfCluster(ManagerContext manager)

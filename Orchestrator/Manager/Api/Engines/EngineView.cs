@@ -20,6 +20,9 @@ internal sealed record EngineView(
     [MemberNotNullWhen(true, nameof(Manager))]
     public bool IsCluster => Manager is not null;
 
+    /// <summary>The request may change something.</summary>
+    public bool IsWrite { get; init; }
+
     /// <summary>This host's engine.</summary>
     public NodeEngine Local => Clients.Local ?? throw ApiException.NotImplemented(
         "this host has no Docker engine, which the request needs: use a host that runs tasks on Docker");

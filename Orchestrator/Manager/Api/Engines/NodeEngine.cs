@@ -48,6 +48,8 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     /// <summary>As last listed.</summary>
     public IReadOnlyList<EngineNetwork> KnownNetworks => _networks;
 
+    public SeenNames ContainerNames { get; } = new();
+
     public static StringContent Body(JsonNode json) =>
         new(json.ToJsonString(), Encoding.UTF8, new MediaTypeHeaderValue(Respond.JsonType));
 

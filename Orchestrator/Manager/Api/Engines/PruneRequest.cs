@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Contracts;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
@@ -13,14 +14,31 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
 
     public async Task RespondAsync()
     {
-        var engines = await SelectAsync();
+        var (engines, skipped) = await SelectAsync();
         if (kind == "volumes" && http.Version() >= EnginePrune.AnonymousPrune)
             foreach (var engine in engines)
                 if (await engine.VersionAsync(http.RequestAborted) < EnginePrune.AnonymousPrune)
                     throw ApiException.Bad($"the Docker engine of {engine.Name} is older than version 23, and would "
                         + "also delete all unused named volumes: set DOCKER_API_VERSION=1.41 to confirm that");
         var reports = await Task.WhenAll(engines.Select(PruneAsync));
+        if (UserAgents.IsDocker(http.Request.Headers.UserAgent))
+            reports = [.. reports, .. skipped.Select(ReportOfSkipped)];
         await JsonTree.RespondAsync(http, reports is [var only] ? only : Sum(reports));
+    }
+
+    /// <summary>
+    /// The Docker CLI prints only the list of deleted objects. An error would end <c>system prune</c> after one step.
+    /// </summary>
+    private JsonObject ReportOfSkipped(NodeEngine engine)
+    {
+        var line = $"nothing on {engine.Name} (WARNING: the node is unreachable; prune again when it is back)";
+        return kind switch
+        {
+            "containers" => new() { ["ContainersDeleted"] = new JsonArray(line) },
+            "volumes" => new() { ["VolumesDeleted"] = new JsonArray(line) },
+            "images" => new() { ["ImagesDeleted"] = new JsonArray(new JsonObject { ["Deleted"] = line }) },
+            _ => new() { ["CachesDeleted"] = new JsonArray(line) },
+        };
     }
 
     private static JsonObject Sum(JsonNode[] reports)
@@ -32,11 +50,11 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         return sum;
     }
 
-    private async Task<NodeEngine[]> SelectAsync()
+    private async Task<(NodeEngine[] Reached, NodeEngine[] Skipped)> SelectAsync()
     {
         var view = context.Engines.For(http);
         if (!view.IsCluster || view.Engines.IsEmpty)
-            return [view.Local];
+            return ([view.Local], []);
         var nodes = ListFilters.Unchecked(http)[EngineFilters.Node];
         // The volume of a removed database counts as unused.
         if (kind == "volumes" && nodes.Count == 0 && view.Engines.Length > 1 && EnginePrune.IncludesNamedVolumes(http))
@@ -45,7 +63,7 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         if (reached.Missing is [var first, ..] && (nodes.Count > 0 || reached.Found.IsEmpty))
             throw ApiException.Unavailable(first.Error, ErrorCodes.EngineUnreachable);
         reached.NameMissing(http);
-        return [.. reached.Found.Select(found => found.Engine)];
+        return ([.. reached.Found.Select(one => one.Engine)], [.. reached.Missing.Select(one => one.Engine)]);
     }
 
     private async Task<JsonNode> PruneAsync(NodeEngine engine)

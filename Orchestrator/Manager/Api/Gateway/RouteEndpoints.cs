@@ -22,6 +22,7 @@ internal sealed class RouteEndpoints(ApiContext context)
     {
         routes.MapGet("/swarmnet/v1/routes", ListAsync).Requires(Verb.Read, "route");
         routes.MapGet(Settings, InspectAsync).Requires(Verb.Read, SettingsKind);
+        routes.MapGet($"{Settings}/ports", PortsAsync).Requires(Verb.Read, "service");
         routes.MapPost($"{Settings}/update", UpdateAsync).Requires(Verb.Update, SettingsKind);
     }
 
@@ -63,6 +64,14 @@ internal sealed class RouteEndpoints(ApiContext context)
             Nodes = [.. nodes.Order(StringComparer.Ordinal)],
             Warnings = [.. problems.OfType<RouteProblem>().Select(problem => problem.Message)],
         }, RouteJson.Wire.GatewaySettingsDto);
+    }
+
+    /// <summary>Deployers need the ports, but may not read the other settings.</summary>
+    private Task PortsAsync(HttpContext http)
+    {
+        var placement = GatewayPorts.PlacementOf(context.RequireManager(http).State);
+        var ports = new GatewayPortsDto { HttpPort = placement.HttpPort, HttpsPort = placement.HttpsPort };
+        return Respond.JsonAsync(http, ports, RouteJson.Wire.GatewayPortsDto);
     }
 
     private async Task UpdateAsync(HttpContext http)

@@ -255,7 +255,7 @@ internal static class ServiceWrites
         }, ct);
 
     public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.Service(state, name))], ct);
+        manager.UntilAcceptedAsync(state => [ServiceRemoval.Of(state, name)], ct);
 
     private static Service Changed(StateSnapshot state, Service old, ServiceSpec spec)
     {

@@ -24,6 +24,12 @@ internal sealed record LocalReply(int Status, string Text)
     public static readonly LocalReply Maintenance = new(503, "the site is in maintenance");
     public static readonly LocalReply Timeout = new(504, "the task did not respond in time");
 
+    public static readonly LocalReply HandshakeFailed = new(
+        502, "the TLS handshake with the task failed: if it serves plain HTTP, remove --domain-backend-tls");
+
+    public static readonly LocalReply NotPlainHttp = new(
+        502, "the task sent no valid response: if it serves HTTPS, add --domain-backend-tls");
+
     public static readonly LocalReply Unauthorized = new(401, "authentication required")
     {
         Header = ("WWW-Authenticate", "Basic realm=\"Restricted\", charset=\"UTF-8\""),

@@ -15,22 +15,44 @@ internal static class ExposureWarnings
             yield return older;
         if (!GatewayOptions.Domains.IsSet(spec) || state.ServiceNamed(spec.Name)?.Spec is not { } stored)
             yield break;
-        if (LostAt(stored, spec, GatewayOptions.AllowedClients) is { } open)
-            yield return $"{spec.Name} no longer has --domain-allow-ip: {open} accept every client address";
-        if (LostAt(stored, spec, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth) is { } basic)
-            yield return $"{spec.Name} no longer has --domain-basic-auth: {basic} require no login";
-        if (LostAt(stored, spec, RouteOptions.ForwardAuth, GatewayOptions.BasicAuth) is { } forward)
-            yield return $"{spec.Name} no longer has --domain-forward-auth: {forward} require no login";
+        string?[] losses =
+        [
+            Loss(stored, spec, "accept every client address", GatewayOptions.AllowedClients),
+            Loss(stored, spec, "require no login", GatewayOptions.BasicAuth, RouteOptions.ForwardAuth),
+            Loss(stored, spec, "require no login", RouteOptions.ForwardAuth, GatewayOptions.BasicAuth),
+        ];
+        foreach (var loss in losses.OfType<string>())
+            yield return loss;
     }
 
-    /// <returns>the first place that had the option, and now has neither it nor its substitute; or null</returns>
-    private static string? LostAt(
-        ServiceSpec stored, ServiceSpec spec, ServiceOption option, ServiceOption? substitute = null) =>
-    (
-        from scope in ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec))
-        where scope.Host.Length == 0 || GatewayOptions.Domains.Of(spec).Any(route => route.Host == scope.Host)
-        where ScopedOptions.LabelsAt(stored, scope.Host, scope.Path).ContainsKey(option.Label)
-        let labels = ScopedOptions.LabelsAt(spec, scope.Host, scope.Path)
-        where !labels.ContainsKey(option.Label) && !labels.ContainsKey((substitute ?? option).Label)
-        select scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}").FirstOrDefault();
+    /// <summary>Describes the first scope that had the option, and now has neither it nor its substitute.</summary>
+    private static string? Loss(
+        ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
+    {
+        var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
+        foreach (var scope in scopes.Where(scope => IsLost(scope) && Served(spec, scope).Any(IsLost)))
+        {
+            var place = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
+            var kept = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
+                    && ScopedOptions.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
+                .Select(inner => inner.Host + inner.Path).ToArray();
+            var exception = kept.Length == 0 ? "" : $", except under {string.Join(", ", kept)}";
+            return $"{spec.Name} no longer has {option.Flag}: {place} {effect}{exception}";
+        }
+        return null;
+
+        bool IsLost((string Host, string Path) at) => Has(stored, at, option) && !IsProtected(at);
+
+        bool IsProtected((string Host, string Path) at) => Has(spec, at, option) || Has(spec, at, substitute ?? option);
+    }
+
+    private static bool Has(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>
+        ScopedOptions.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
+
+    /// <summary>For each domain, the shortest path within the scope that it serves.</summary>
+    private static IEnumerable<(string Host, string Path)> Served(ServiceSpec spec, (string Host, string Path) scope) =>
+        from route in GatewayOptions.Domains.Of(spec)
+        where scope.Host.Length == 0 || scope.Host == route.Host
+        where ScopedOptions.IsUnder(route.Path, scope.Path) || ScopedOptions.IsUnder(scope.Path, route.Path)
+        select (route.Host, route.Path.Length > scope.Path.Length ? route.Path : scope.Path);
 }

@@ -124,7 +124,7 @@ internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upst
         foreach (var (name, values) in original.Headers)
             if (IsPassed(name))
                 request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values);
-        Add("Host", _url.Authority);
+        Add("Host", _url.Authority.Replace('_', '-')); // Django and Tomcat reject the underscore of STACK_SERVICE
         Add(ForwardingHeaders.For, exchange.Client.Text);
         Add(ForwardingHeaders.Proto, scheme);
         Add("X-Forwarded-Method", original.Method);

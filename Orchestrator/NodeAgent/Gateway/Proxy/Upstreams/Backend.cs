@@ -38,6 +38,9 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
 
     public CircuitBreaker Breaker { get; } = new(time.TimestampFrequency);
 
+    /// <summary>The task has responded to a request of the gateway without TLS.</summary>
+    public bool HasServedPlainHttp { get; set; }
+
     public int Active => Volatile.Read(ref _active);
 
     /// <summary>

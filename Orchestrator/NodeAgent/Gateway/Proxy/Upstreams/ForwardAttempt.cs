@@ -170,6 +170,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         if (proxyResponse is null)
             return false;
         _message = null; // an idle connection would retain the headers
+        if (exchange is { Backend.HasServedPlainHttp: false, Route.Policy.UsesBackendTls: false })
+            exchange.Backend.HasServedPlainHttp = true;
         var status = (int)proxyResponse.StatusCode;
         HasServerError = status is 500 or 502 or 503 or 504;
         Count(hasFailed: status >= StatusCodes.Status500InternalServerError);

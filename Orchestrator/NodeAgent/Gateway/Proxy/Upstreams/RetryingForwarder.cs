@@ -126,12 +126,25 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 or ForwarderError.ResponseBodyClient => LocalReply.ClientLeft,
             ForwarderError.RequestBodyClient => LocalReply.InvalidBody,
             ForwarderError.RequestCreation => LocalReply.InvalidTarget,
+            ForwarderError.Request when TlsMismatch(exchange) is { } mismatch => mismatch,
             ForwarderError.Request when exchange.Attempt.WasSent => LocalReply.InvalidResponse,
             ForwarderError.Request when exchange.Http.GetForwarderErrorFeature()?.Exception
                 is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
                 or ObjectDisposedException => LocalReply.ConnectFailed,
             _ => LocalReply.InvalidResponse,
         };
+    }
+
+    /// <summary>A TLS server reacts to plain HTTP with an alert, or just closes the connection.</summary>
+    private static LocalReply? TlsMismatch(Exchange exchange)
+    {
+        if (exchange.Http.GetForwarderErrorFeature()?.Exception is not HttpRequestException failure
+            || failure.HttpRequestError == HttpRequestError.ConnectionError)
+            return null;
+        if (failure.HttpRequestError == HttpRequestError.SecureConnectionError)
+            return LocalReply.HandshakeFailed;
+        var mayExpectTls = exchange is { Route.Policy.UsesBackendTls: false, Backend.HasServedPlainHttp: false };
+        return mayExpectTls ? LocalReply.NotPlainHttp : null;
     }
 
     /// <summary>An attempt that the client has spoiled says nothing about the task.</summary>

@@ -1,0 +1,32 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Control.Images;
+
+/// <summary>
+/// Maintains <see cref="ServiceRevision.FormerNodes"/>. Scaling to zero deletes the tasks from which
+/// <see cref="PeerSources"/> would learn the nodes that have a service's images. Pure.
+/// </summary>
+internal static class FormerNodes
+{
+    private const int MaxNodes = 3;
+
+    public static bool HasHadImage(ServiceTask task) => task.RunningSince is not null
+        || task.Status.State == TaskState.Running || task.Status.Container?.ContainerId.Length > 0;
+
+    /// <param name="changes">to the service's tasks, in the same transaction</param>
+    public static IEnumerable<Change> Record(StateSnapshot state, Service service, ImmutableArray<Change> changes)
+    {
+        if (state.Level < Formats.DataSafety
+            || state.TasksOf(service.Id).Values.Any(task => task.Desired <= TaskState.Complete)
+            || !service.Spec.Template.AllImages().Any(PeerImage.CanBeCopied)
+            || state.Revision(service.Id, service.TemplateRevision) is not { } revision)
+            return [];
+        var added = changes.Where(change => change is { Kind: ChangeKind.Delete, Table: Table.Tasks })
+            .Select(change => state.Task(new TaskId(change.Key))!).Where(HasHadImage)
+            .Select(task => task.NodeId).OfType<NodeId>().Except(revision.FormerNodes).ToArray();
+        return added.Length == 0
+            ? []
+            : [Change.Update(revision with { FormerNodes = [.. added.Concat(revision.FormerNodes).Take(MaxNodes)] })];
+    }
+}

@@ -1,0 +1,32 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Services;
+
+internal static class ServiceRemoval
+{
+    /// <param name="name">a name, an id or a prefix of an id</param>
+    /// <exception cref="ApiException">the service does not exist, or routes need it for authentication</exception>
+    public static Change Of(StateSnapshot state, string name)
+    {
+        var service = Lookups.Service(state, name);
+        var users = new InUse(state).ServicesOf(service);
+
+        // Every client removes a stack's services by their full ids, in alphabetical order.
+        if (name == service.Key && StackOf(service) is { } stack)
+            users = users.Where(user => user.Namespace != service.Namespace || StackOf(user) != stack);
+        var names = users
+            .Select(user => user.Namespace == service.Namespace ? user.Spec.Name : "services of other namespaces")
+            .Distinct().Order(StringComparer.Ordinal).ToArray();
+        if (names.Length > 0)
+            throw ApiException.Conflict(
+                $"service {service.Spec.Name} authenticates the requests of {string.Join(", ", names)}, which would "
+                + "then fail: first remove those services, or change their --domain-forward-auth", ErrorCodes.InUse);
+        return Change.Delete(service);
+    }
+
+    private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
+}
