@@ -9,6 +9,9 @@ public sealed class FrameBatch : IBufferWriter<byte>
     private const int HeaderBytes = 4;
     private const int FirstBytes = 256;
 
+    /// <summary>The pool would keep larger buffers in memory for rare messages.</summary>
+    private const int MaxPooledBytes = 128 * 1024;
+
     private byte[] _bytes = [];
 
     public int Length { get; private set; }
@@ -30,7 +33,7 @@ public sealed class FrameBatch : IBufferWriter<byte>
     {
         Length = 0;
         if (_bytes.Length > keptBytes)
-            _bytes = [];
+            Replace([]);
     }
 
     void IBufferWriter<byte>.Advance(int count) => Length += count;
@@ -45,7 +48,18 @@ public sealed class FrameBatch : IBufferWriter<byte>
     {
         var needed = Length + Math.Max(sizeHint, 1);
         if (needed > _bytes.Length)
-            Array.Resize(ref _bytes, Math.Max(needed, Math.Max(FirstBytes, 2 * _bytes.Length)));
+        {
+            var size = Math.Max(needed, Math.Max(FirstBytes, 2 * _bytes.Length));
+            Replace(size <= MaxPooledBytes ? ArrayPool<byte>.Shared.Rent(size) : new byte[size]);
+        }
         return _bytes.AsSpan(Length);
+    }
+
+    private void Replace(byte[] next)
+    {
+        Written.CopyTo(next);
+        if (_bytes.Length <= MaxPooledBytes)
+            ArrayPool<byte>.Shared.Return(_bytes);
+        _bytes = next;
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 
 namespace Orchestrator.Core.Serialization;
@@ -17,6 +18,7 @@ public static class FrameStream
         frame.Add(message);
         await stream.WriteAsync(frame.Written, ct);
         await stream.FlushAsync(ct);
+        frame.Clear(keptBytes: 0); // not after a cancellation, when the stream may still use the buffer
     }
 
     /// <summary>Reads one frame; null when the stream ends between two of them.</summary>
@@ -39,20 +41,25 @@ public static class FrameStream
         if (length > maxBytes)
             throw new InvalidDataException(
                 $"a frame of {length} bytes is announced for {typeof(T).Name}: the limit is {maxBytes} bytes");
-        return RecordSerializer.Deserialize<T>(await ReadBodyAsync(stream, (int)length, ct));
+        // A deserialized message has copies of its bytes, so the buffer can be reused.
+        var buffer = ArrayPool<byte>.Shared.Rent(Math.Min((int)length, TrustedBytes));
+        var message = RecordSerializer.Deserialize<T>(await ReadBodyAsync(stream, buffer, (int)length, ct));
+        ArrayPool<byte>.Shared.Return(buffer);
+        return message;
     }
 
-    private static async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync(Stream stream, int length, CancellationToken ct)
+    private static async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync(
+        Stream stream, byte[] body, int length, CancellationToken ct)
     {
-        var body = new byte[Math.Min(length, TrustedBytes)];
         var got = 0;
         while (true)
         {
-            got += await stream.ReadAtLeastAsync(body.AsMemory(got), body.Length - got, throwOnEndOfStream: false, ct);
-            if (got < body.Length)
+            var end = Math.Min(length, body.Length);
+            got += await stream.ReadAtLeastAsync(body.AsMemory(got..end), end - got, throwOnEndOfStream: false, ct);
+            if (got < end)
                 throw new EndOfStreamException($"the stream ended after {got} of the {length} bytes of a frame");
             if (got == length)
-                return body;
+                return body.AsMemory(0, length);
             Array.Resize(ref body, (int)Math.Min(length, body.Length * 2L));
         }
     }
