@@ -15,8 +15,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on cores that other tests need
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
-parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations chaos benchmarks
-  installation machines machine-stack)
+parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations soak chaos benchmarks
+  installation tutorial machines machine-stack)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -42,7 +42,7 @@ source scripts/testing/steps.sh
 install_prerequisites() {
   local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base strace curl
     python3-msgpack prometheus nats-server chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish
-    shellcheck pyflakes3 mypy binutils-{x86-64,aarch64}-linux-gnu)
+    python3-psycopg2 shellcheck pyflakes3 mypy binutils-{x86-64,aarch64}-linux-gnu)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap lego knot etcd-server etcd-client zookeeper
     python3-kazoo python3-grpcio)
@@ -53,6 +53,10 @@ install_prerequisites() {
   if ((EUID == 0)) && command -v micromamba >/dev/null; then
     scripts/lab-cache tools
     scripts/lab-cache buildx
+  fi
+  if [[ $tier == long ]] && ((EUID == 0)); then
+    scripts/lab-cache patroni || return
+    scripts/lab-cache redis || return
   fi
   if [[ $tier == long ]] && ((EUID == 0)) && command -v micromamba >/dev/null; then
     scripts/lab-cache consul
@@ -177,6 +181,8 @@ run_all() {
 # Not a test in a lane, because it downloads Debian's packages.
 try_package() { scripts/package.sh --published && scripts/machines/try-package.sh artifacts/packages/*.deb; }
 
+try_tutorial() { scripts/release.sh --published && scripts/machines/try-tutorial.sh artifacts/packages; }
+
 run_part() {
   local other_seeds='TestCategory!=Seeds1&TestCategory!=Seeds2'
   case $1 in
@@ -198,8 +204,9 @@ run_native_part() {
   case $1 in
     labs-1) run_lanes long "$concurrent" 8 1 4 ;;
     labs-2) run_lanes long "$concurrent" 8 5 8 ;;
-    load) run_integration "$1" "$quiet&FullyQualifiedName!~.Operations." ;;
+    load) run_integration "$1" "$quiet&FullyQualifiedName!~.Operations.&FullyQualifiedName!~.Soak." ;;
     operations) run_integration "$1" "$quiet&FullyQualifiedName~.Operations." ;;
+    soak) run_integration "$1" "$quiet&FullyQualifiedName~.Soak." ;;
     chaos)
       script_test chaos scripts/chaos.sh
       script_test chaos-rounds scripts/chaos.sh --peer swarmnet --minutes 1 ;;
@@ -209,6 +216,7 @@ run_native_part() {
       script_test git-installation scripts/machines/try-package.sh "$PWD"
       script_test firewalls scripts/machines/try-firewalls.sh "$SWARMNET_BINARY"
       script_test machine-commands scripts/machines/try-machine-commands.sh "$SWARMNET_BINARY" ;;
+    tutorial) script_test "$1" try_tutorial ;;
     machines) script_test "$1" scripts/machines/try-machines.sh "$SWARMNET_BINARY" ;;
     machine-stack) script_test "$1" scripts/machines/try-stack.sh "$SWARMNET_BINARY" ;;
   esac

@@ -1,4 +1,5 @@
 """A guestbook: POST adds a name, and GET lists the names."""
+import time
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -8,11 +9,23 @@ import psycopg2
 TITLE = "Guests"
 PASSWORD = Path("/run/secrets/password").read_text().strip()
 MAX_NAME_BYTES = 100
+CONNECT_SECONDS = 45
+
+
+def connect():
+    """Waits for a database that restarts, as it does during a backup."""
+    deadline = time.monotonic() + CONNECT_SECONDS
+    while True:
+        try:
+            return psycopg2.connect(host="db", user="postgres", password=PASSWORD, connect_timeout=5)
+        except psycopg2.OperationalError:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.5)
 
 
 def query(sql, *values):
-    connection = psycopg2.connect(host="db", user="postgres", password=PASSWORD, connect_timeout=5)
-    with closing(connection), connection, connection.cursor() as cursor:
+    with closing(connect()) as connection, connection, connection.cursor() as cursor:
         cursor.execute(sql, values)
         return cursor.fetchall() if cursor.description else []
 

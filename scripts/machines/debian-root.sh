@@ -4,7 +4,7 @@
 #   debian-root.sh MIRROR TARGET
 #
 # TARGET/root is a minimal Debian 12 with systemd, sshd and sudo, and without Docker or any network tool.
-# TARGET/repository has the packages that `swarmnet machine add` installs, and is the root's only apt source.
+# TARGET/repository has the packages for `swarmnet machine add` and the tutorial, and is the root's only apt source.
 set -euo pipefail
 mirror=$1 root=$2/root repository=$2/repository
 "$(dirname "$0")/../testing/need-packages.sh" debootstrap dpkg-dev
@@ -18,7 +18,7 @@ apt=(apt-get -qq -o "Dir::Etc::sourcelist=$root/etc/apt/sources.list" -o Dir::Et
   -o "Dir::Cache=$root/var/cache/apt" -o "Dir::Cache::archives=$repository")
 "${apt[@]}" update --error-on=any
 "${apt[@]}" install --download-only --no-install-recommends -y \
-  docker.io nftables iproute2 conntrack wireguard-tools ca-certificates apparmor
+  docker.io nftables iproute2 conntrack wireguard-tools ca-certificates apparmor curl restic
 (cd "$repository" && dpkg-scanpackages . >Packages)
 
 echo 'deb [trusted=yes] file:/srv/repository ./' >"$root/etc/apt/sources.list"

@@ -3,94 +3,49 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Tests.Integration.Samples;
 
 /// <summary>
-/// Runs each command of the tutorial on the host that its prompt names. The lab replaces the installation step, and its
-/// images replace Docker Hub.
+/// Follows the tutorial on the manager of an existing cluster, with its variant for backups without a bucket.
+/// <c>scripts/machines/try-tutorial.sh</c> adds the installation, ssh and S3.
 /// </summary>
-[Category("Lab"), Category("Quiet")]
+[Category("Lab")]
 [NonParallelizable]
-internal sealed partial class TutorialTests
+internal sealed class TutorialTests
 {
-    private static readonly int[] Hosts = [1, 2, 3];
-
-    /// <summary>Read-only commands whose result takes a moment to appear. They are repeated until the output matches.</summary>
-    private static readonly Dictionary<string, string> Observations = new()
-    {
-        ["swarmnet node ls"] = "(?s)^(?=.*Leader).*Ready.*Ready.*Ready",
-        ["swarmnet stack services app"] = "(?s)app_db [^\n]* 1/1.*app_writer [^\n]* 3/3",
-        ["swarmnet volume ls"] = "app_data .*host[123]",
-        ["docker exec $(docker ps -qf name=app_writer) wc -l /ledger/acknowledged"] = "^[1-9]",
-        ["curl http://127.0.0.1:8080/"] = "nginx",
-        ["swarmnet route ls"] = "app.test .* web .* 80 .* internal .* 2 .*ready",
-        ["curl --cacert ~/ca.pem --resolve app.test:443:127.0.0.1 https://app.test/"] = "nginx",
-    };
-
-    private readonly List<DaemonProcess> _daemons = [];
-    private readonly Dictionary<string, string> _outputs = [];
-    private Lab? _lab;
-
-    [TearDown]
-    public async Task DownAsync()
-    {
-        foreach (var daemon in _daemons)
-            await daemon.DisposeAsync();
-        if (_lab is not null)
-            await _lab.DisposeAsync();
-    }
+    private static readonly string Root = Programs.RepositoryRoot;
 
     [Test]
     public async Task The_commands_work_as_written()
     {
-        var lab = _lab = await Lab.UpAsync(Hosts.Length);
-        var images = (await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", "images")).Succeeded();
-        await Task.WhenAll(Hosts.Select(host => lab.DockerAsync(host, "load", "-qi", images)));
-        foreach (var host in Hosts)
-            await InstallAsync(lab, host);
+        if (Programs.Find("restic") is null || !Directory.Exists("/usr/lib/python3/dist-packages/psycopg2"))
+            Assert.Ignore("needs restic and python3-psycopg2");
+        await using var cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts: 2);
+        var lab = cluster.Lab;
+        var images = (await Programs.RunAsync($"{Root}/scripts/lab-cache", "images")).Succeeded();
+        await Task.WhenAll(lab.DockerAsync(1, "load", "-qi", images), lab.DockerAsync(2, "load", "-qi", images));
 
-        var tutorial = await File.ReadAllTextAsync($"{Programs.RepositoryRoot}/docs/start/tutorial.md");
-        foreach (Match line in Prompt().Matches(tutorial))
-        {
-            var (host, written) = (int.Parse(line.Groups["host"].Value, null), line.Groups["command"].Value);
-            var command = written.Replace("192.168.1.10", lab.Address(1))
-                .Replace("TOKEN", _outputs.GetValueOrDefault("swarmnet join-token --quiet manager"));
-            var result = Observations.TryGetValue(written, out var expected)
-                ? await Eventually.Get(command, () => RunAsync(lab, host, command), seen => Regex.IsMatch(seen.Output, expected))
-                : await RunAsync(lab, host, command);
-            await TestContext.Out.WriteLineAsync($"host{host}# {written}\n{result}");
-            _outputs[written] = result.Succeeded();
-        }
+        var page = (await File.ReadAllTextAsync($"{Root}/docs/start/tutorial.md"))
+            .Replace("RELEASE_URL", $"file://{lab.Project}").Replace("s3:BUCKET_URL", $"{lab.Project}/backups");
+        Assert.That(page, Does.Contain(await File.ReadAllTextAsync($"{Root}/samples/guestbook/compose.yaml")));
+        await File.WriteAllTextAsync($"{lab.ProjectOf(1)}/page.md",
+            Regex.Replace(page, @"(?m)^\$ .*(install\.sh|root@).*\n|--\w+-key-secret \S+", ""));
 
-        Assert.That(_outputs.Keys, Is.SupersetOf(Observations.Keys));
-        Assert.That(HostName().Matches(_outputs["swarmnet service ps app_db"]).Select(name => name.Value).ToArray(),
-            Has.Length.EqualTo(2).And.All.EqualTo(HostName().Match(_outputs["swarmnet service ps app_db"]).Value));
-        foreach (var host in Hosts)
+        using var reader = lab.StartInHost(1, "bash", "-eo", "pipefail", "-c", $"""
+            exec 2>&1
+            export HOME={lab.Project} PATH={lab.Project}:$PATH no_proxy='*'
+            export SWARMNET_HOST=unix://{cluster.Manager.Socket} DOCKER_HOST=unix://{lab.Socket(1)}
+            cd
+            ln -s "$1" swarmnet
+            printf '%s\n' no-progress-meter 'resolve guestbook.test:443:{lab.Address(2)}' >.curlrc
+            tar -C "$0/samples" -czf guestbook.tar.gz guestbook
+            "$0/scripts/testing/python-image.sh" | docker import - "$(sed -n 's/^FROM //p' "$0/samples/guestbook/Dockerfile")"
+            timeout 480 "$0/scripts/testing/follow-tutorial.sh" page.md
+            """, Root, cluster.Manager.Program);
+        var output = await reader.StandardOutput.ReadToEndAsync();
+        await reader.WaitForExitAsync();
+        await TestContext.Out.WriteAsync(output);
+        Assert.That(reader.ExitCode, Is.Zero, string.Join('\n', output.Split('\n').TakeLast(15)));
+        Assert.That(output, Does.Contain(": Guests: Ada, Spam"));
+        foreach (var host in new[] { 1, 2 })
             await Eventually.Get($"no volume on host{host}",
-                () => lab.DockerAsync(host, "volume", "ls", "-qf", "name=app_"), volumes => volumes.Length == 0);
+                () => lab.DockerAsync(host, "volume", "ls", "-qf", "name=guestbook_"), volumes => volumes.Length == 0);
     }
-
-    private async Task InstallAsync(Lab lab, int host)
-    {
-        var daemon = await DaemonProcess.StartAsync(LabCluster.SetupOf(lab, host, "docker"));
-        _daemons.Add(daemon);
-        File.CreateSymbolicLink(Path.Combine(Directory.CreateDirectory($"{lab.ProjectOf(host)}/bin").FullName, "swarmnet"),
-            daemon.Program);
-        await File.WriteAllTextAsync($"{lab.ProjectOf(host)}/cwd", Programs.RepositoryRoot);
-    }
-
-    /// <summary>The working directory carries over between the commands of a host, as in a terminal.</summary>
-    private Task<ProgramResult> RunAsync(Lab lab, int host, string command)
-    {
-        var (daemon, prefix) = (_daemons[host - 1], lab.RunIn(host));
-        return Programs.RunAsync(prefix[0],
-        [
-            .. prefix[1..], "env", $"HOME={lab.Project}", $"SWARMNET_HOST=unix://{daemon.Socket}",
-            $"DOCKER_HOST=unix://{lab.Socket(host)}", "bash", "-eo", "pipefail", "-c",
-            $"PATH=~/bin:$PATH; cd \"$(cat ~/cwd)\"; {command}; pwd >~/cwd",
-        ]);
-    }
-
-    [GeneratedRegex(@"^host(?<host>\d)# (?<command>.+)$", RegexOptions.Multiline)]
-    private static partial Regex Prompt();
-
-    [GeneratedRegex(@"\bhost\d\b")]
-    private static partial Regex HostName();
 }
