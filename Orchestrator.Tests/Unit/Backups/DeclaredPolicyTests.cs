@@ -66,6 +66,11 @@ internal sealed class DeclaredPolicyTests
     }
 
     [Test]
+    public async Task A_policy_for_a_volume_that_backups_cannot_read_is_refused() => Assert.That(
+        await _cluster.RefusedAsync(ExitCode.Failed, Deploy, Compose(Basic) + "\n    driver: plugin"),
+        Does.Contain("only local volumes"));
+
+    [Test]
     public async Task A_deployment_and_a_rollback_need_the_permissions_of_the_command()
     {
         await _cluster.OkAsync(Deploy, Compose(Basic));

@@ -1,5 +1,7 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
@@ -17,6 +19,7 @@ internal sealed class SlotTemplateCommandTests
     public async Task StartAsync()
     {
         _shop = await CommandCluster.StartAsync();
+        _shop.Host.Context.Manager = _shop.Host.Context.Manager! with { Streams = new ScriptedNodes(ListAsync) };
         await _shop.SucceedAsync("secret create restic /srv/shop/compose.yaml", "password");
         await _shop.SucceedAsync("service create -d --no-resolve-image --name db --replicas 3 "
             + $"--label swarmnet.primary.cmd=true --mount src={Template},dst=/d app");
@@ -52,5 +55,24 @@ internal sealed class SlotTemplateCommandTests
         _shop.Cluster.Plane.Apply([.. BackupPlanner.Decide(State, _shop.Cluster.Plane.Now, _ => false)]);
         var run = State.All(StoredKinds.BackupRuns).Values.Single();
         Assert.That((run.Volume, run.Member!.Volume), Is.EqualTo((Template, "data-2")));
+    }
+
+    [Test]
+    public async Task The_snapshots_of_all_readable_members_are_listed()
+    {
+        var outcome = await _shop.RunAsync($"volume snapshots {Template}");
+        Assert.That(outcome.Out, Does.Match("11111111 .* data-1").And.Match("33333333 .* data-3"));
+        Assert.That(outcome.Error, Does.Match("data-2 are not listed.*no repository"));
+    }
+
+    private static Task ListAsync(NodeId node, StreamRequest request, NodeStream stream)
+    {
+        var result = ((ResticStreamRequest)request).Host switch
+        {
+            [.., '2'] => new ResticResult { Error = "no repository" },
+            [.., '-', var slot] => new ResticResult { Snapshots = [new() { Id = new string(slot, 64) }] },
+            _ => new ResticResult(),
+        };
+        return ScriptedNodes.SendAsync(stream, new ResticReport { Result = result });
     }
 }

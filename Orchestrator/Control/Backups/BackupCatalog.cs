@@ -1,5 +1,6 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
@@ -41,7 +42,7 @@ internal sealed class BackupCatalog(StateSnapshot state)
     public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string space, string pattern) => state.Volumes
         .StartingWith(EngineNames.Of(space, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(row => row.Value)
         .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == space
-            && BackupPolicy.Matches(pattern, copy.PlainName));
+            && SlotTemplates.Matches(pattern, copy.PlainName));
 
     /// <summary>The name of the volume's runs and snapshots: its own, or that of its replicas' template.</summary>
     public string SavedAs(string space, string volume) =>

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
@@ -132,7 +133,7 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
         if (probed is null)
         {
             var wanted = _member.Volume.Length > 0 ? _member.Volume : run.Volume;
-            return Ready.FirstOrDefault(one => BackupPolicy.Matches(wanted, one.Copy.PlainName))
+            return Ready.FirstOrDefault(one => SlotTemplates.Matches(wanted, one.Copy.PlainName))
                 ?? throw NotReady(wanted);
         }
         return Array.Find(Running, one => one.IsPrimary) ?? throw BackupRunException.Conflict(

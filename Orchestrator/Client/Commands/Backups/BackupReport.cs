@@ -36,6 +36,8 @@ internal static class BackupReport
         new ListView<BackupRunDto>(columns, Shown).Write(run.Out, runs, format: null);
     }
 
+    private static string Quoted(IEnumerable<string> words) => string.Join(' ', words.Select(ShellWords.Quote));
+
     private static void Write(PrettyText text, BackupPolicyDto policy, DateTimeOffset now)
     {
         var repository = policy.Repository;
@@ -51,8 +53,8 @@ internal static class BackupReport
         string?[] secrets = [repository.PasswordSecret, repository.AccessKeySecret, repository.SecretKeySecret];
         text.List("Secrets", secrets.OfType<string>());
         text.Line("Consistency", policy.Consistency);
-        text.Line("Command", policy.Command is { } words ? string.Join(' ', words) : null);
-        text.Line("Restore command", policy.RestoreCommand is [_, ..] restore ? string.Join(' ', restore) : null);
+        text.Line("Command", policy.Command is { } words ? Quoted(words) : null);
+        text.Line("Restore command", policy.RestoreCommand is [_, ..] restore ? Quoted(restore) : null);
         text.Line("Members", policy.Members == "one" ? "one that is ready" : null);
         text.Line("Max downtime", policy.MaxDowntime is { } limit ? DurationSyntax.Format(limit) : null);
         text.Line("Schedule", policy.Schedule is { } cron ? $"{cron} ({policy.TimeZone ?? "UTC"})" : "manual");

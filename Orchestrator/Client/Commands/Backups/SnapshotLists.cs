@@ -1,6 +1,6 @@
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Transport;
-using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Backups;
 
@@ -47,10 +47,10 @@ internal static class SnapshotLists
         var policy = volume.Length > 0 ? await VolumeBackupCommand.FindAsync(run, volume, ct) : null;
         if (policy is { Members: "one" })
             return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
-        if (!BackupPolicy.IsTemplate(volume))
+        if (!volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal))
             return ([volume], []);
         var members = (await run.Api.ListVolumesAsync(null, ct)).Select(one => one.Name)
-            .Where(name => BackupPolicy.Matches(volume, name)).ToArray();
+            .Where(name => SlotTemplates.Matches(volume, name)).ToArray();
         if (members.Length > 0)
             return (members, [volume]);
         run.Error.WriteLine($"Warning: no volume matches {volume}, so only dumps of one member are listed. For other "

@@ -28,13 +28,14 @@ internal sealed class ApplySteps
         _named = [.. given.Select(one => KubeName.Of(one).Origin), .. deleted];
         var stored = StoredObject.In(state);
         var existing = ExistingObjects.In(space, state, StackNames.Applied);
-        _before = AppliedPlan.Of(space, stored, [], _ => true, existing);
+        _before = AppliedPlan.Of(space, stored, [], _ => true, existing, state.Gateway);
         // Their services were removed by other commands, and must not come back.
         Gone = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
         var kept = stored.Where(one => !_named.Contains(one.Origin) && !Gone.Contains(one.Origin));
-        _translateWithout = omitted =>
-            AppliedPlan.Of(space, kept, [.. given.Where(one => one != omitted)], _before.Invalid.ContainsKey, existing);
+        _translateWithout = omitted => AppliedPlan.Of(
+            space, kept, [.. given.Where(one => one != omitted)], _before.Invalid.ContainsKey, existing,
+            state.Gateway);
         _after = _translateWithout(null);
         Plan = Select();
     }

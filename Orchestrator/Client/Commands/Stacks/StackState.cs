@@ -1,4 +1,5 @@
 using Orchestrator.Client.Commands.Backups;
+using Orchestrator.Client.Commands.Gateway;
 using Orchestrator.Client.Commands.Networks;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Commands.ServiceNames;
@@ -26,6 +27,9 @@ internal sealed record StackState
 
     /// <summary>Null if the caller or the manager cannot list them.</summary>
     public IReadOnlyList<BackupPolicyDto>? Backups { get; init; } = [];
+
+    /// <summary>Read only for manifests.</summary>
+    public GatewayPortsDto Gateway { get; init; } = new();
 
     /// <summary>Names of the secrets that hold something else than the plan has for them.</summary>
     public IReadOnlySet<string> OtherSecrets { get; init; } = ImmutableHashSet<string>.Empty;
@@ -59,13 +63,14 @@ internal sealed record StackState
         Networks = await run.Api.ListNetworksAsync(null, ct),
         Secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct),
         Backups = await run.Api.TryListBackupPoliciesAsync(ct),
+        Gateway = await RouteClient.GatewayPortsAsync(run, ct),
     };
 
     /// <param name="other">in a namespace that exists</param>
     public static async Task<StackState> OfNewNamespaceAsync(Invocation other, CancellationToken ct)
     {
         await RequireNamesAsync(other, ct);
-        return new StackState();
+        return new StackState { Gateway = await RouteClient.GatewayPortsAsync(other, ct) };
     }
 
     public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>

@@ -1,5 +1,5 @@
 using Orchestrator.Client.Stacks.Reading;
-using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
@@ -17,7 +17,7 @@ internal sealed class BackupSection(
         var command = Command("command");
         var policy = new BackupPolicyDto
         {
-            Volume = BackupPolicy.Normalize(volume),
+            Volume = SlotTemplates.Normalize(volume),
             Stack = stack,
             Repository = new BackupRepositoryDto
             {

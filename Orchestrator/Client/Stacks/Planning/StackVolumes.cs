@@ -44,20 +44,12 @@ internal sealed class StackVolumes
             var policy = new BackupSection(
                 section, key => stack.Secrets.NameInCluster(section.Text(key)!),
                 file => sources.ReadText(sources.FullPath(file, place.Source.Folder), place)).Read(volume.Name, name);
-            if (volume.Options.DriverConfig is { } driver && !IsLocal(driver))
-                section.Error("only local volumes can be backed up: remove the policy, or the driver and its options");
             if (planned.Exists(other => other.Policy.Volume == policy.Volume))
                 section.Error($"volume {policy.Volume} already has a policy under another key: remove one of the two");
             planned.Add(new(policy, section.Place));
         }
         return [.. planned];
     }
-
-    private static bool IsLocal(DriverDto driver) => Core.Model.VolumeDrivers.IsLocal(new()
-    {
-        Name = driver.Name ?? "", Options = driver.Options?.ToImmutableSortedDictionary(StringComparer.Ordinal)
-            ?? ImmutableSortedDictionary<string, string>.Empty,
-    });
 
     private static StackVolume Plan(string key, Section volume, StackMarks marks)
     {

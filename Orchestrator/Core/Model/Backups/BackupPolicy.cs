@@ -1,13 +1,14 @@
-using System.Text.RegularExpressions;
 using MessagePack;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
 /// <summary>Where, when and how a volume, the volumes of a slot template or the cluster state are backed up.</summary>
 [MessagePackObject]
-public sealed partial record BackupPolicy : IStoreObject, INamespaced
+public sealed record BackupPolicy : IStoreObject, INamespaced
 {
-    public const string SlotTemplate = "{{.Task.Slot}}";
+    public const string SlotTemplate = SlotTemplates.Slot;
 
     /// <summary>A plain name, which may contain <see cref="SlotTemplate"/> once. Empty for the cluster state.</summary>
     [Key(0)] public string Volume { get; init; } = "";
@@ -52,28 +53,12 @@ public sealed partial record BackupPolicy : IStoreObject, INamespaced
 
     public static bool IsTemplate(string volume) => volume.Contains(SlotTemplate, StringComparison.Ordinal);
 
-    /// <summary>Gives all spellings of a slot or an ordinal one form, because they match the same names.</summary>
-    public static string Normalize(string volume) => SlotOrOrdinal().Replace(volume, SlotTemplate);
-
-    /// <param name="pattern">as <see cref="Volume"/></param>
-    public static bool Matches(string pattern, string volume)
-    {
-        if (volume == pattern || pattern.Split(SlotTemplate) is not [var prefix, var suffix])
-            return volume == pattern;
-        return volume.Length > prefix.Length + suffix.Length
-            && volume.StartsWith(prefix, StringComparison.Ordinal) && volume.EndsWith(suffix, StringComparison.Ordinal)
-            && volume[prefix.Length..^suffix.Length].All(char.IsAsciiDigit);
-    }
-
-    public bool Covers(string volume) => Matches(Volume, volume);
+    public bool Covers(string volume) => SlotTemplates.Matches(Volume, volume);
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 
     /// <summary>Omits the passphrase.</summary>
     public override string ToString() => $"backup policy {Key}";
-
-    [GeneratedRegex(@"\{\{ *\.Task\.(Slot|Ordinal) *\}\}")]
-    private static partial Regex SlotOrOrdinal();
 }
 
 /// <summary>The part of a policy that a run copies, so that a change of the policy does not affect the run.</summary>
@@ -83,7 +68,7 @@ public sealed record BackupSettings
     /// <summary>In <see cref="CommandAccess"/>: the author may enter every task.</summary>
     public const string AnyAccess = "*";
 
-    public static readonly TimeSpan DefaultDowntime = TimeSpan.FromMinutes(30);
+    public static readonly TimeSpan DefaultDowntime = BackupDefaults.MaxDowntime;
 
     [Key(0)] public required BackupRepository Repository { get; init; }
 

@@ -30,11 +30,11 @@ internal static class BackupCoverage
         const string Policy = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
             + "--secret-key-secret NAME";
         if (withoutPolicy.Count > 0)
-            yield return Warn(withoutPolicy, "no backup", Loss, $"{Policy} --schedule @daily ");
+            yield return Warn(catalog, withoutPolicy, "no backup", Loss, $"{Policy} --schedule @daily ");
         if (unsaved.Count > 0)
-            yield return Warn(unsaved, "a policy, but no backup yet", Loss, "");
+            yield return Warn(catalog, unsaved, "a policy, but no backup yet", Loss, "");
         if (local.Count > 0)
-            yield return Warn(local, "a backup only in a folder on the same host",
+            yield return Warn(catalog, local, "a backup only in a folder on the same host",
                 "the backup is lost with the host, unless the folder is shared or copied", $"{Policy} ");
     }
 
@@ -74,13 +74,14 @@ internal static class BackupCoverage
         return null;
     }
 
-    private static Finding Warn(List<Volume> volumes, string what, string why, string flags)
+    private static Finding Warn(BackupCatalog catalog, List<Volume> volumes, string what, string why, string flags)
     {
         var names = string.Join(
             ", ", volumes.Take(MaxNames).Select(copy => Namespaces.Qualify(copy.Namespace, copy.PlainName)));
+        var (space, first) = (volumes[0].Namespace, volumes[0].PlainName);
         var more = volumes.Count > MaxNames ? $" and {volumes.Count - MaxNames} more" : "";
         return new(Severity.Warn, BackupDiagnosis.Check,
             volumes.Count == 1 ? $"volume {names} has {what}" : $"volumes {names}{more} have {what}", why,
-            $"swarmnet volume backup {flags}{EngineNames.Arguments(volumes[0].Name)}");
+            $"swarmnet volume backup {flags}{BackupCatalog.Arguments(space, catalog.SavedAs(space, first))}");
     }
 }

@@ -5,6 +5,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Leader.Backups;
@@ -51,7 +52,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     /// <returns>empty only on the routes of the cluster state</returns>
     private static string NameOf(HttpContext http, ManagerContext manager)
     {
-        var name = BackupPolicy.Normalize(http.RouteText("name"));
+        var name = SlotTemplates.Normalize(http.RouteText("name"));
         manager.Audit?.Name = name.Length > 0 ? name : null;
         return name;
     }

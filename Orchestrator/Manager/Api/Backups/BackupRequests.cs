@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Jobs;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
@@ -13,18 +14,16 @@ internal static partial class BackupRequests
 {
     public const int MaxNameLength = 255;
 
-    public static readonly TimeSpan DefaultDowntime = BackupSettings.DefaultDowntime;
-
     private const int MaxLocationLength = 1024;
     private const int MaxCommandLength = 8192;
     private const int MaxCertificatesLength = 32 * 1024;
     private const int MaxKept = 100_000;
 
     /// <returns>the plain name, or the normalized slot template</returns>
-    public static string VolumeName(string space, string name, bool allowsTemplate = true)
+    public static string VolumeName(string space, string name)
     {
-        name = BackupPolicy.Normalize(name);
-        var parts = allowsTemplate ? name.Split(BackupPolicy.SlotTemplate, 2) : [name];
+        name = SlotTemplates.Normalize(name);
+        var parts = name.Split(BackupPolicy.SlotTemplate, 2);
         if (name.Length > MaxNameLength || !Name().IsMatch(string.Join('1', parts)))
             throw ApiException.Bad("invalid volume name: expected letters, digits, '_', '.' and '-'"
                 + $", with {BackupPolicy.SlotTemplate} at most once");

@@ -1,8 +1,11 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Recovery;
 using Orchestrator.Manager.Api.Volumes;
@@ -27,7 +30,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     /// <summary>Of the volume, or of all volumes that the template matches. Oldest first.</summary>
     public IEnumerable<BackupRun> Runs => _catalog.Runs.SelectMany(runs => runs)
-        .Where(run => run.Volume == SavedAs || BackupPolicy.Matches(name, run.Volume))
+        .Where(run => run.Volume == SavedAs || SlotTemplates.Matches(name, run.Volume))
         .OrderBy(run => run.Meta.CreatedAt);
 
     public BackupPolicy Policy => _catalog.PolicyOf(_space, name) ?? throw ApiException.Missing(
@@ -157,6 +160,9 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (Own is { Stack.Length: > 0 } old && old.Stack != stack)
             throw ApiException.Conflict($"the policy belongs to stack {old.Stack}: declare it in one stack only, or "
                 + $"first remove it with swarmnet volume backup --rm {BackupCatalog.Arguments(_space, name)}");
+        if (new StackObjects(state, stack).Services.SelectMany(service => service.Spec.Template.AllMounts())
+            .Any(mount => SlotTemplates.Normalize(mount.Source) == name && !VolumeMounts.IsLocal(mount)))
+            throw ApiException.Bad("only local volumes can be backed up: remove the policy, or the volume's driver");
         return stack;
     }
 }

@@ -2,6 +2,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.TaskAccess;
 
@@ -10,10 +11,6 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>Checks the author of a dump or restore command.</summary>
 internal static class CommandAuthorization
 {
-    public static ImmutableArray<string> Authorize(
-        ManagerContext manager, StateSnapshot state, Func<string, bool> covers) =>
-        Authorize(manager, state, state.Volumes.Values.Select(copy => copy.PlainName).FirstOrDefault(covers, ""));
-
     /// <returns>the value for <see cref="BackupSettings.CommandAccess"/></returns>
     /// <exception cref="ApiException">the caller must not run commands in the tasks of these volumes</exception>
     public static ImmutableArray<string> Authorize(ManagerContext manager, StateSnapshot state, string pattern)
@@ -21,7 +18,7 @@ internal static class CommandAuthorization
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
         if (manager.Caller.Has(new(Verb.Update, "service-image")))
             return [BackupSettings.AnyAccess];
-        var tasks = state.Volumes.Values.Where(copy => BackupPolicy.Matches(pattern, copy.PlainName))
+        var tasks = state.Volumes.Values.Where(copy => SlotTemplates.Matches(pattern, copy.PlainName))
             .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).ToArray();
         foreach (var task in tasks)
             ServicePrivileges.RequireToEnter(manager, state, task);

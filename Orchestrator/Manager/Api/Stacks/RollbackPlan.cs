@@ -86,6 +86,16 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         }
     }
 
+    private static BackupAdvice AdviceFor(BackupPolicy policy)
+    {
+        var repository = policy.Settings.Repository;
+        return new(policy.Volume, repository.Location, repository.PasswordSecret)
+        {
+            AccessKeySecret = repository.AccessKeySecret, SecretKeySecret = repository.SecretKeySecret,
+            Region = repository.Region, HasCertificates = repository.CaCertificates is { Length: > 0 },
+        };
+    }
+
     private void AddFile(RecordedFile file, List<RecordedService> services)
     {
         var (kind, present) = (RollbackTarget.KindOf(file), _target.Present(file));
@@ -142,7 +152,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             else if (!Canonical.Same(RecordedBackupPolicy.Of(present), recorded))
             {
                 Restore(StackChangeDto.BackupPolicy, volume, present);
-                if (BackupAdvice.Moved(volume, present.Settings.Repository, recorded.Settings.Repository) is { } moved)
+                var next = recorded.Settings.Repository;
+                if (AdviceFor(present).MovedTo(next.Location, next.PasswordSecret) is { } moved)
                     _warnings.Add(moved);
             }
         }
@@ -150,7 +161,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             .ExceptBy(revision.BackupPolicies.Select(policy => policy.Volume), policy => policy.Volume).ToList();
         _warnings.AddRange(added.Select(policy => policy.IsAdopted
             ? $"the backup policy of volume {policy.Volume} is kept: it existed before the stack declared it"
-            : BackupAdvice.Removed(policy.Volume, policy.Settings.Repository)));
+            : AdviceFor(policy).Removed()));
         Remove(StackChangeDto.BackupPolicy, added.Where(one => !one.IsAdopted).Select(one => one.Volume), recorded: []);
     }
 

@@ -6,6 +6,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
@@ -121,7 +122,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private static string EngineNameOf(HttpContext http, ManagerContext manager)
     {
-        var name = BackupPolicy.Normalize(http.RouteText("name"));
+        var name = SlotTemplates.Normalize(http.RouteText("name"));
         var problem = BackupPolicy.IsTemplate(name)
             ? VolumeView.TemplateProblem(manager.State, manager.Namespace, name)
             : EngineNames.ProblemOf(manager.Namespace, name);

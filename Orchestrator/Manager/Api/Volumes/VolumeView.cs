@@ -23,7 +23,7 @@ internal sealed class VolumeView(StateSnapshot state)
     {
         const int MaxNames = 20;
         var names = state.Volumes.Values.Where(copy => copy.Namespace == space).Select(copy => copy.PlainName)
-            .Where(name => BackupPolicy.Matches(template, name)).Distinct().ToArray();
+            .Where(name => SlotTemplates.Matches(template, name)).Distinct().ToArray();
         if (names.Length == 0)
             return $"no volume matches the template {template}";
         return $"{template} is a template: name one of its volumes, {string.Join(", ", names.Take(MaxNames))}"

@@ -1,7 +1,7 @@
 using Orchestrator.Client.Commands.Backups;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
@@ -37,8 +37,7 @@ internal static class BackupConflicts
         ServiceUpdateCalls.Warn(run, warnings);
     }
 
-    public static string RemovalWarning(BackupPolicyDto policy) =>
-        BackupAdvice.Removed(policy.Volume, RepositoryOf(policy));
+    public static string RemovalWarning(BackupPolicyDto policy) => AdviceFor(policy).Removed();
 
     private static string PasswordChange(BackupPolicyDto policy) =>
         $"the files change secret {policy.Repository.PasswordSecret}, which opens the backups of {policy.Volume}";
@@ -48,7 +47,7 @@ internal static class BackupConflicts
         if (step.Before is not { } before)
         {
             foreach (var other in stored.Where(one => one.Stack != step.Wanted.Stack).Select(one => one.Volume))
-                if (BackupPolicy.Matches(other, step.Volume) || BackupPolicy.Matches(step.Volume, other))
+                if (SlotTemplates.Matches(other, step.Volume) || SlotTemplates.Matches(step.Volume, other))
                     yield return $"the backup policy of {step.Volume} overlaps that of {other}, which is not in the "
                         + "files: the exact name takes precedence";
             yield break;
@@ -56,17 +55,18 @@ internal static class BackupConflicts
         if (before.Stack is null)
             yield return $"the files replace the backup policy of volume {step.Volume}, which was set by a command "
                 + $"({string.Join("; ", step.Differences)})";
-        if (BackupAdvice.Moved(step.Volume, RepositoryOf(before), RepositoryOf(step.Wanted)) is { } moved)
+        var next = step.Wanted.Repository;
+        if (AdviceFor(before).MovedTo(next.Location, next.PasswordSecret) is { } moved)
             yield return moved;
     }
 
-    private static BackupRepository RepositoryOf(BackupPolicyDto policy) => new()
+    private static BackupAdvice AdviceFor(BackupPolicyDto policy)
     {
-        Location = policy.Repository.Location,
-        PasswordSecret = policy.Repository.PasswordSecret,
-        AccessKeySecret = policy.Repository.AccessKeySecret ?? "",
-        SecretKeySecret = policy.Repository.SecretKeySecret ?? "",
-        Region = policy.Repository.Region ?? "",
-        CaCertificates = policy.Repository.CaCertificates ?? "",
-    };
+        var repository = policy.Repository;
+        return new(policy.Volume, repository.Location, repository.PasswordSecret)
+        {
+            AccessKeySecret = repository.AccessKeySecret, SecretKeySecret = repository.SecretKeySecret,
+            Region = repository.Region, HasCertificates = repository.CaCertificates is { Length: > 0 },
+        };
+    }
 }

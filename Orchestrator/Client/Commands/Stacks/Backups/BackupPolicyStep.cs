@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Model;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
@@ -24,7 +24,7 @@ internal sealed partial record BackupPolicyStep(BackupPolicyDto Wanted, BackupPo
         var repository = policy.Repository;
         var downtime = policy.MaxDowntime;
         if (policy.Consistency == "stop")
-            downtime ??= BackupSettings.DefaultDowntime.Ticks * TimeSpan.NanosecondsPerTick;
+            downtime ??= BackupDefaults.MaxDowntime.Ticks * TimeSpan.NanosecondsPerTick;
         return
         [
             ("stack", policy.Stack), ("repository", repository.Location),

@@ -1,0 +1,37 @@
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.Core.Names;
+
+/// <summary>The warnings of every stack command that leaves the snapshots in a repository without a policy.</summary>
+public sealed record BackupAdvice(string Volume, string Location, string PasswordSecret)
+{
+    public string? AccessKeySecret { get; init; }
+
+    public string? SecretKeySecret { get; init; }
+
+    public string? Region { get; init; }
+
+    public bool HasCertificates { get; init; }
+
+    public string Removed() => $"volume {Volume} will no longer be backed up. {Access()}";
+
+    /// <returns>null if the policy still opens the earlier snapshots</returns>
+    public string? MovedTo(string location, string passwordSecret) =>
+        (Location, PasswordSecret) == (location, passwordSecret)
+            ? null
+            : $"volume {Volume} gets another backup repository or password secret. {Access()}";
+
+    private string Access()
+    {
+        (string Flag, string? Value)[] flags =
+        [
+            ("--repository", Location), ("--password-secret", PasswordSecret),
+            ("--access-key-secret", AccessKeySecret), ("--secret-key-secret", SecretKeySecret),
+            ("--region", Region), ("--repository-ca", HasCertificates ? "FILE" : null),
+        ];
+        var given = flags.Where(one => one.Value is { Length: > 0 })
+            .Select(one => $"{one.Flag} {ShellWords.Quote(one.Value!)}");
+        return "Its existing snapshots are kept, so keep their password. While the secrets exist, list them with "
+            + $"swarmnet volume snapshots {string.Join(' ', given)} {ShellWords.Quote(Volume)}";
+    }
+}
