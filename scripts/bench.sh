@@ -2,9 +2,9 @@
 # Measures, one JSON line a figure on stdout: {"figure":"…","value":…,"unit":"…"}.
 #
 #   scripts/bench.sh                 everything but fleet and micro
-#   scripts/bench.sh NAME…           some of: start, lifecycle, network, overlay, access, images, activation (these
-#                                    need root and dockerd), api, autoscale, daemon, gateway, metrics, page, raft,
-#                                    scheduler, stack, fleet, micro
+#   scripts/bench.sh NAME…           some of: start, lifecycle, network, overlay, access, images, activation, failover,
+#                                    footprint, move (these need root and dockerd), api, autoscale, daemon, gateway,
+#                                    metrics, page, raft, scheduler, stack, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
@@ -16,6 +16,8 @@
 # it compares the native binary with that one.
 #
 # autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/reference/benchmarks.md.
+#
+# failover: pauses in the writes to samples/postgres-ha. Fails above 30 s for a lost host, or 10 s for an update.
 #
 # gateway: the proxy beside nginx, Caddy and Traefik, on loopback. Traefik comes from conda-forge and needs micromamba.
 # With SWARMNET_BENCH_BASELINE, the absolute path of another native binary, it runs beside that one instead.
@@ -49,12 +51,13 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark [stack]=StackDeployBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
-  [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark
+  [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark [failover]=FailoverBenchmark
+  [footprint]=FootprintBenchmark [move]=VolumeMoveBenchmark
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network overlay access images activation api autoscale daemon gateway metrics page raft
-  scheduler stack)
+  scheduler stack failover footprint move)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift
@@ -108,10 +111,12 @@ for name in "${names[@]}"; do
     overlay) scripts/testing/build-releases.sh >&2
       scripts/testing/need-packages.sh nftables iproute2 conntrack busybox-static iperf3 wireguard-go wireguard-tools ;;
     gateway) scripts/testing/need-packages.sh nginx-light caddy nghttp2-client ;;
-    start | lifecycle | network | access | images | activation)
+    start | lifecycle | network | access | images | activation | failover | footprint | move)
       scripts/testing/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
       command -v dockerd >/dev/null || scripts/testing/need-packages.sh docker.io
       [ "$name" != network ] || scripts/testing/need-packages.sh iperf3
+      [ "$name" != failover ] || scripts/lab-cache patroni >/dev/null
+      [ "$name" != move ] || scripts/testing/need-packages.sh rsync openssh-server
       # The lab would fall back to the machine's engine, whose results are not comparable.
       [ -n "${DOCKERD:-}" ] || scripts/lab-cache engine >/dev/null ;;
   esac

@@ -57,6 +57,18 @@ internal sealed class Etcd(Site site) : IDisposable
         await site.RunAsync($"swarmnet service rm {name}");
     }
 
+    /// <summary>The steps of the sample's README.</summary>
+    public async Task ReplaceMemberAsync(string volume)
+    {
+        const string member = $"swarmnet exec {Service} etcdctl member";
+        var name = volume.Replace("-data", "");
+        var lost = (await site.ReadAsync($"{member} list")).Single(line => line.Contains(name));
+        await site.EnsureAsync($"{member} remove {lost.Split(',')[0]}");
+        await site.EnsureAsync($"{member} add {name} --peer-urls http://{name}:2380");
+        await site.EnsureAsync($"echo ETCD_STATE=existing >>.env && {Deploy} --detach");
+        await site.EnsureAsync($"swarmnet volume reset {volume}");
+    }
+
     public void Dispose() => _client.Dispose();
 
     private static IEnumerable<int> KeysOf(string response) =>

@@ -10,8 +10,7 @@ internal sealed class HostFaults(Site site, EngineWatch watch)
             return;
         site.Transcript.Add($"fault: host{fault.Host} is disconnected");
         await site.Lab.Cut(fault.Host);
-        await site.WaitAsync("swarmnet node ls --format '{{.Hostname}} {{.Status}}'",
-            nodes => nodes.Contains($"host{fault.Host} Down"), Site.ManagerOtherThan(fault.Host));
+        await site.WaitUntilDownAsync(fault.Host);
         watch.Record(fault.Host, Happening.HostDown);
     }
 
@@ -21,7 +20,7 @@ internal sealed class HostFaults(Site site, EngineWatch watch)
             return;
         int[] hosts = fault.Kind switch
         {
-            FaultKind.KillLeader => [await LeaderAsync()],
+            FaultKind.KillLeader => [await site.LeaderAsync()],
             FaultKind.KillManagers => Site.Managers,
             _ => [fault.Host],
         };
@@ -57,11 +56,5 @@ internal sealed class HostFaults(Site site, EngineWatch watch)
                 await site.Daemon(host).Kill9Async();
                 return site.Daemon(host).StartAgainAsync;
         }
-    }
-
-    private async Task<int> LeaderAsync()
-    {
-        var leader = await site.ReadAsync("swarmnet node ls --format '{{.Hostname}} {{.ManagerStatus}}' | grep Leader");
-        return Site.HostOf(leader[0].Split(' ')[0]);
     }
 }

@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Tests.Integration.Operations;
 
 /// <summary>Deploys the applications, plays rounds while clients write, and checks the data after each.</summary>
-internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
+/// <param name="postgres">if given, the run also deploys this sample, and ends by replacing a host</param>
+internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd, PostgresHa? postgres)
 {
     /// <summary>More than one, because a busy machine also causes elections and missed heartbeats.</summary>
     private const int AttemptsAlone = 3;
@@ -25,6 +26,12 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
                 await PlayAsync(round);
             site.Transcript.Add("--- restoring the remaining backups");
             await _backups.VerifyAllAsync();
+            if (postgres is not null)
+            {
+                await new HostReplacement(site, blog, etcd, postgres).RunAsync(_backups, _watch);
+                await SettleAsync();
+                await VerifyAsync();
+            }
             await RequireLossesFoundAsync();
         }
         finally
@@ -45,6 +52,8 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
             + $"&& cp '{root}/samples/etcd/compose.yaml' kv.yaml && date +%N >password && date +%N >salt");
         await Task.WhenAll(blog.InstallAsync(), site.EnsureAsync(Etcd.Deploy));
         await _backups.SetPoliciesAsync();
+        if (postgres is not null)
+            await postgres.InstallAsync(spare: Site.ProjectHost);
     }
 
     /// <summary>An operation may fail beside the others and the fault, but must then succeed alone.</summary>
@@ -115,6 +124,12 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
         // A restore that reports success and changes nothing.
         blog.Ledger.EndRestore(new SavedWrites("", [], LastSent: 0), blog.Ledger.Acknowledged);
         await RequireFailureAsync(blog.VerifyAsync, "newer than the restored backup");
+
+        if (postgres is null)
+            return;
+        var row = postgres.Ledger.All[0].Id;
+        await postgres.DeleteAsync(row);
+        await RequireFailureAsync(postgres.VerifyAsync, $"PostgreSQL lacks: {row}");
     }
 
     private async Task RequireFailureAsync(Func<Task> verify, string expected)
@@ -135,5 +150,7 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
     {
         _watch.VerifyBudgets();
         await Task.WhenAll(blog.VerifyAsync(), etcd.VerifyAsync());
+        if (postgres is not null)
+            await postgres.WaitUntilReplicatedAsync();
     }
 }

@@ -21,9 +21,15 @@ internal sealed class OperationsTests
         return RunAsync(seeds, count: 40, Enum.GetValues<OperationKind>(), Enum.GetValues<FaultKind>());
     }
 
+    [Test]
+    [Category("Long")]
+    public Task A_replaced_host_that_comes_back_is_no_second_writer() => RunAsync(seeds: [100], count: 4,
+        [OperationKind.Drain, OperationKind.Rebalance, OperationKind.RedeployBlog, OperationKind.Prune],
+        [FaultKind.Reboot], replacesHost: true);
+
     /// <summary>Seeds run side by side, because each spends much of its time waiting.</summary>
     private static async Task RunAsync(
-        IEnumerable<int> seeds, int count, OperationKind[] operations, FaultKind[] faults)
+        IEnumerable<int> seeds, int count, OperationKind[] operations, FaultKind[] faults, bool replacesHost = false)
     {
         if (Programs.Find("restic") is null)
             Assert.Ignore("needs restic");
@@ -31,14 +37,15 @@ internal sealed class OperationsTests
         var options = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount + 1 };
         await Parallel.ForEachAsync(seeds, options, async (seed, _) =>
         {
-            if (await FindFailureAsync(seed, OperationPlan.Draw(seed, count, operations, faults)) is { } failure)
+            var rounds = OperationPlan.Draw(seed, count, operations, faults);
+            if (await FindFailureAsync(seed, rounds, replacesHost) is { } failure)
                 failures.Enqueue(failure);
         });
         if (!failures.IsEmpty)
             Assert.Fail(string.Join('\n', failures));
     }
 
-    private static async Task<string?> FindFailureAsync(int seed, IEnumerable<Round> rounds)
+    private static async Task<string?> FindFailureAsync(int seed, IEnumerable<Round> rounds, bool replacesHost)
     {
         await using var lab = await Lab.UpAsync(Site.Hosts.Length);
         var transcript = new Transcript($"operations-{seed}");
@@ -47,7 +54,7 @@ internal sealed class OperationsTests
         using var etcd = new Etcd(site);
         try
         {
-            await new OperationsRun(site, blog, etcd).RunAsync(rounds);
+            await new OperationsRun(site, blog, etcd, replacesHost ? new PostgresHa(site) : null).RunAsync(rounds);
             transcript.Add("--- passed");
             return null;
         }

@@ -33,12 +33,7 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
         (await Daemon(1).SwarmnetAsync("init", "--advertise-addr", lab.Address(1))).Succeeded();
         (await Daemon(1).SwarmnetAsync("namespace", "create", Namespace)).Succeeded();
         foreach (var host in Hosts[1..])
-        {
-            var token = await ReadAsync($"swarmnet join-token -q {(Managers.Contains(host) ? "manager" : "worker")}");
-            await PollAsync($"the join of host{host}",
-                () => Daemon(host).SwarmnetAsync("join", "--token", token[0], $"{lab.Address(1)}:2377"),
-                result => result.ExitCode == 0);
-        }
+            await JoinAsync(host, manager: 1);
         await WaitForNodesAsync();
     }
 
@@ -46,6 +41,37 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
         "swarmnet node ls --format '{{.Status}} {{.Availability}} {{.ManagerStatus}}'",
         nodes => nodes.Order().SequenceEqual(
             ["Ready Active", "Ready Active Leader", "Ready Active Reachable", "Ready Active Reachable"]));
+
+    public Task WaitUntilDownAsync(int host) => WaitAsync("swarmnet node ls --format '{{.Hostname}} {{.Status}}'",
+        nodes => nodes.Contains($"host{host} Down"), ManagerOtherThan(host));
+
+    /// <summary>Counts the running containers whose names match, on the host's own engine.</summary>
+    public Task WaitForContainersAsync(int host, string pattern, int count) => PollAsync(
+        $"{count} containers named {pattern} on host{host}",
+        () => lab.DockerAsync(host, "ps", "-f", $"name={pattern}", "--format", "{{.Names}}"),
+        names => Lines(names).Length == count);
+
+    public async Task<int> LeaderAsync()
+    {
+        var leader = await ReadAsync("swarmnet node ls --format '{{.Hostname}} {{.ManagerStatus}}' | grep Leader");
+        return HostOf(leader[0].Split(' ')[0]);
+    }
+
+    public async Task<ProgramResult> ReplaceAsync(int host)
+    {
+        await WaitUntilDownAsync(host);
+        var command = $"swarmnet node replace --force host{host}";
+        return await PollAsync(command, () => RunAsync(command, ManagerOtherThan(host)), run => run.ExitCode == 0);
+    }
+
+    /// <summary>A removed host must stop its tasks by itself. It then joins with its old name and volumes.</summary>
+    public async Task RejoinAsync(int host)
+    {
+        await WaitForContainersAsync(host, ".", count: 0);
+        await RunAsync("swarmnet leave --force", host);
+        await JoinAsync(host, ManagerOtherThan(host));
+        await WaitForNodesAsync();
+    }
 
     /// <summary>Runs and records a shell command, which may fail.</summary>
     public async Task<ProgramResult> RunAsync(string command, int host = ProjectHost)
@@ -124,6 +150,15 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
         return Managers.Contains(host)
             ? setup with { MoreArguments = [.. setup.MoreArguments, "--host", "tcp://0.0.0.0:2376"] }
             : setup;
+    }
+
+    private async Task JoinAsync(int host, int manager)
+    {
+        var role = Managers.Contains(host) ? "manager" : "worker";
+        var token = await ReadAsync($"swarmnet join-token -q {role}", manager);
+        await PollAsync($"the join of host{host}",
+            () => Daemon(host).SwarmnetAsync("join", "--token", token[0], $"{lab.Address(manager)}:2377"),
+            result => result.ExitCode == 0);
     }
 
     private Task<ProgramResult> ExecuteAsync(string command, int host)
