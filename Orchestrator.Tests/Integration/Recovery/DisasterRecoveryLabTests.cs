@@ -3,7 +3,7 @@ using Orchestrator.Tests.Integration.Backups;
 namespace Orchestrator.Tests.Integration.Recovery;
 
 /// <summary>
-/// Follows "Restore everything on new hosts" in docs/reference/backups.md. Each half has a lab of its own, so only the S3
+/// Follows "Restore everything on new hosts" in docs/data/backups.md. Each half has a lab of its own, so only the S3
 /// server's data and the user's password files get from the first to the second.
 /// </summary>
 [Category("Lab")]

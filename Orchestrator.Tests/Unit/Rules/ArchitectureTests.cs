@@ -71,7 +71,8 @@ public sealed class ArchitectureTests
     [Test]
     public void A_folder_of_tests_has_the_name_of_a_folder_of_the_product()
     {
-        string[] own = ["Builders", "Chaos", "Harness", "Operations", "Peers", "Rules", "Samples", "Simulation", "Upgrades"];
+        string[] own =
+            ["Builders", "Chaos", "Harness", "Manual", "Operations", "Peers", "Rules", "Samples", "Simulation", "Soak", "Upgrades"];
         var folders = SourceTree.Tests.Select(file => file.Folder.Split('/').ElementAtOrDefault(2)).OfType<string>();
         Assert.That(folders.Except(SourceTree.Product.SelectMany(file => file.Folder.Split('/'))), Is.EquivalentTo(own));
     }

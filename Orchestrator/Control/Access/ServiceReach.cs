@@ -53,7 +53,7 @@ internal static class ServiceReach
     }
 
     /// <summary>The services that share this one's network or volumes, or wait to.</summary>
-    public static IEnumerable<Service> Sidecars(StateSnapshot state, Service service)
+    public static IEnumerable<Service> Sharers(StateSnapshot state, Service service)
     {
         var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name))
             .Concat(state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Key)))

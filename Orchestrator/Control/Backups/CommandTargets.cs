@@ -35,7 +35,7 @@ internal static class CommandTargets
     {
         var own = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         var group = ServiceReach.Closure(
-            own, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sidecars(state, member)));
+            own, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sharers(state, member)));
         var specs = group.SelectMany(member => ServiceReach.SpecsInUse(state, member)).ToArray();
         return specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null))
             .Concat(group.SelectMany(member => state.TasksOf(member.Id).Values)

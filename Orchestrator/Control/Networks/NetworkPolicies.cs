@@ -67,7 +67,7 @@ internal static class NetworkPolicies
             : [.. removed];
     }
 
-    /// <summary>A sidecar's packets have the addresses of the task whose network it shares.</summary>
+    /// <summary>A sharer's packets have the addresses of the task whose network it shares.</summary>
     private static ServiceId NetworkOwner(StateSnapshot state, ServiceRevision caller)
     {
         var (id, spec) = (caller.ServiceId, caller.Spec);

@@ -50,15 +50,15 @@ internal static class NodeFitness
         return IsProtected(state, task) && (IsLost(state, task) || !plan.Admits(task, StopPurpose.Eviction));
     }
 
-    /// <summary>Among the task and its sidecars, one has a budget and one is bound to the node by its data.</summary>
+    /// <summary>Among the task and its sharers, one has a budget and one is bound to the node by its data.</summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
-        ServiceTask[] together = [.. AvailabilityGate.WithSidecars(state, [task])];
+        ServiceTask[] together = [.. AvailabilityGate.WithSharers(state, [task])];
         return together.Any(one => AvailabilityGate.HasBudget(state, one))
             && together.Any(one => VolumeFailover.IsPinned(state, one));
     }
 
-    /// <summary>A protected task's sidecar stops with it, unless that task <see cref="LeavesLast"/>.</summary>
+    /// <summary>A protected task's sharer stops with it, unless that task <see cref="LeavesLast"/>.</summary>
     private static bool StaysWithOwner(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.WithOwners(state, task).Skip(1).Any(owner =>
             !ReservationTable.IsLeaving(owner) && (IsGlobal(task) || !IsGlobal(owner)) && IsProtected(state, owner));

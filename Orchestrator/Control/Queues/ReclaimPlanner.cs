@@ -53,7 +53,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         {
             if (Fits(left))
                 break;
-            if (WithSidecars(occupant, occupants) is not { } unit || !Helps(unit, claimant, left, node)
+            if (WithSharers(occupant, occupants) is not { } unit || !Helps(unit, claimant, left, node)
                 || !CanSpare([.. chosen, unit], floor))
                 continue;
             chosen.Add(unit);
@@ -72,16 +72,16 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             TasksOf(units).Aggregate(start, (usage, victim) => victim.LeftBy(usage));
     }
 
-    /// <summary>A task is preempted together with its sidecars, and a sidecar only with its task.</summary>
+    /// <summary>A task is preempted together with its sharers, and a sharer only with its task.</summary>
     /// <returns>null if one of them must stay</returns>
-    private Occupant[]? WithSidecars(Occupant target, ImmutableArray<Occupant> occupants)
+    private Occupant[]? WithSharers(Occupant target, ImmutableArray<Occupant> occupants)
     {
         if (target.IsLeaving || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
             return null;
-        var sidecars = SharedTasks.FollowersOf(target.Holder, state);
-        Occupant[] unit = sidecars.Count == 0
+        var sharers = SharedTasks.FollowersOf(target.Holder, state);
+        Occupant[] unit = sharers.Count == 0
             ? [target]
-            : [target, .. occupants.Where(one => !one.IsLeaving && sidecars.Any(task => task.Id == one.Holder.Id))];
+            : [target, .. occupants.Where(one => !one.IsLeaving && sharers.Any(task => task.Id == one.Holder.Id))];
         return unit.Any(IsBoundToNode) ? null : unit;
     }
 
@@ -113,7 +113,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             .Any(one => queue.CanSpare(one.Resource, lost[one.Resource], floor)));
     }
 
-    /// <summary>A sidecar of two tasks is in both units.</summary>
+    /// <summary>A sharer of two tasks is in both units.</summary>
     private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> units) =>
         units.SelectMany(unit => unit).DistinctBy(victim => victim.Holder.Id);
 

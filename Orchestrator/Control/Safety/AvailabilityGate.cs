@@ -34,7 +34,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
         state.Service(task.ServiceId) is { Spec: { Mode.IsJob: false } spec }
         && (ServiceOptions.MaxUnavailable.Of(spec) is not null || DisruptionBudget.Of(spec).Any());
 
-    /// <param name="tasks">stopped together, and with their sidecars</param>
+    /// <param name="tasks">stopped together, and with their sharers</param>
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IEnumerable<ServiceTask> tasks, StopPurpose purpose)
     {
@@ -76,7 +76,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
     /// <summary>For tasks that the same decision stops regardless of budgets.</summary>
     public void CountAsStopped(IEnumerable<ServiceTask> tasks)
     {
-        foreach (var task in WithSidecars(_state, tasks))
+        foreach (var task in WithSharers(_state, tasks))
             if (_stopped.Add(task.Id))
                 _replicas.GetValueOrDefault(task.ServiceId)?.Remove(task);
     }
@@ -91,9 +91,9 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
         .SelectMany(counted => ReplicasOf(counted.Key).Tasks.Where(task => counted.Value || IsBesideHold(task)))
         .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
 
-    /// <summary>A sidecar stops when a task whose network or volumes it shares stops.</summary>
-    public static IEnumerable<ServiceTask> WithSidecars(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
-        tasks.SelectMany(task => WithSidecars(state, state.SharersOf(task.Id).Values).Prepend(task));
+    /// <summary>A sharer stops when a task whose network or volumes it shares stops.</summary>
+    public static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
+        tasks.SelectMany(task => WithSharers(state, state.SharersOf(task.Id).Values).Prepend(task));
 
     /// <summary>The task, and the tasks whose network or volumes it shares, directly or not.</summary>
     public static IEnumerable<ServiceTask> WithOwners(StateSnapshot state, ServiceTask task) =>
@@ -112,7 +112,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
     /// </summary>
     private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopPurpose purpose) =>
     [
-        .. WithSidecars(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
+        .. WithSharers(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
             && (Serves(task) || (purpose == StopPurpose.VolumeCopy && IsStarting(task)))),
     ];
 

@@ -118,7 +118,7 @@ internal sealed class RetainedResources
             return;
         var retained = new Retained(task, stopped, node);
         Count(retained, true);
-        // A sidecar's resources must not keep out the task that it waits for.
+        // A sharer's resources must not keep out the task that it waits for.
         foreach (var owner in AvailabilityGate.WithOwners(_state, stopped))
             if (!_byService.TryAdd(owner.ServiceId, [retained]))
                 _byService[owner.ServiceId].Add(retained);

@@ -164,7 +164,7 @@ internal sealed class SpecialNodes
     private GroupRank RankOf(Candidate candidate, NodeRank rank, int unmet)
     {
         var failures = candidate.FailuresIn(_group);
-        // The usage strategy also spreads sidecars evenly over their targets.
+        // The usage strategy also spreads sharers evenly over their targets.
         var spreads = Request.Demand is null ? Request.Strategy == SchedulingStrategy.Spread : !_dependencies.IsEmpty;
         if (Request.Demand is not null && !spreads)
             rank = rank with

@@ -53,8 +53,8 @@ public static class GatewayRules
             return $"{option.Flag} cannot be used on the node-local network {own.Network}, where the proxy cannot "
                 + "reach the tasks: use an overlay network" + (option == HttpOptions.Ports ? "" : ", or no network");
         return Dependencies.Of(spec).Where(dependency => dependency.Network)
-            .Select(source => $"{option.Flag} cannot be used with --network-from, because a sidecar has no address of "
-                + $"its own: set it on service {source.Service}, with the sidecar's port")
+            .Select(source => $"{option.Flag} cannot be used with --network-from, because the tasks have no address "
+                + $"of their own: set it on service {source.Service}, with this service's port")
             .FirstOrDefault();
     }
 

@@ -62,7 +62,7 @@ public static class ServiceOptions
         "swarmnet.network-from", Dependencies.NetworkType)
     {
         Flag = "--network-from",
-        Help = "Service whose network namespace each task shares as a sidecar",
+        Help = "Service to co-locate each task with, sharing its network namespace",
         AllowedOnContainer = true,
         ReplacesTasks = true,
     });
@@ -71,7 +71,7 @@ public static class ServiceOptions
         "swarmnet.volumes-from", Dependencies.VolumesType)
     {
         Flag = "--volumes-from",
-        Help = "Service whose volumes each task shares as a sidecar: cache or cache:ro",
+        Help = "Service to co-locate each task with, sharing its volumes: cache or cache:ro",
         AllowedOnContainer = true,
         ReplacesTasks = true,
     });

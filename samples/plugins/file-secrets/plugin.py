@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A secret provider: the value is the file DIRECTORY/NAMESPACE/NAME. See docs/reference/secret-providers.md."""
+"""A secret provider: the value is the file DIRECTORY/NAMESPACE/NAME. See docs/reference/plugins.md."""
 import base64
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An admission plugin: every container needs a memory limit. See docs/reference/admission.md."""
+"""An admission plugin: every container needs a memory limit. See docs/reference/plugins.md."""
 import json
 import os
 from http.server import BaseHTTPRequestHandler

@@ -20,8 +20,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         where volume.IsLocal
         select (volume.Name, Node: node)).ToLookup(one => one.Name, one => one.Node, StringComparer.Ordinal);
 
-    /// <summary>Services with a sidecar that has a local volume: if they moved, the sidecar could not follow.</summary>
-    private HashSet<ServiceId> WithStatefulSidecars => field ??=
+    /// <summary>Services with a sharer that has a local volume: if they moved, the sharer could not follow.</summary>
+    private HashSet<ServiceId> WithStatefulSharers => field ??=
     [
         .. from service in state.Services.Values
            where service.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
@@ -31,21 +31,21 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
            select source.Id,
     ];
 
-    /// <summary>By the service whose network or volumes they share: the nodes of sidecars with bound paths.</summary>
-    private ILookup<ServiceId, NodeId> SidecarHomes => field ??= (
+    /// <summary>By the service whose network or volumes they share: the nodes of sharers with bound paths.</summary>
+    private ILookup<ServiceId, NodeId> SharerHomes => field ??= (
         from row in state.Placements.Values
         where row.Home is not null
-        let sidecar = state.ServiceNamed(row.ServiceName)
-        where sidecar is not null
-        from dependency in Dependencies.Of(sidecar.Spec)
-        let source = state.In(sidecar.Namespace).ServiceMeant(dependency.Service)
-        where source is not null && PathHomes.Of(state, sidecar.Spec) is not null
+        let sharer = state.ServiceNamed(row.ServiceName)
+        where sharer is not null
+        from dependency in Dependencies.Of(sharer.Spec)
+        let source = state.In(sharer.Namespace).ServiceMeant(dependency.Service)
+        where source is not null && PathHomes.Of(state, sharer.Spec) is not null
         select (source.Id, row.Home!.NodeId)).ToLookup(one => one.Id, one => one.NodeId);
 
     /// <summary>Data may restrict where tasks of this spec run.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
-        spec.Template.HasMounts() || HasStatefulSidecar(service) || PathHomes.StoredFor(state, spec) is not null
-        || (!state.Placements.IsEmpty && SidecarHomes.Contains(service))
+        spec.Template.HasMounts() || HasStatefulSharer(service) || PathHomes.StoredFor(state, spec) is not null
+        || (!state.Placements.IsEmpty && SharerHomes.Contains(service))
         || (!Dependencies.Of(spec).IsEmpty && (_hasLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading)));
 
     public DataLocation Locate(ServiceTask task)
@@ -80,10 +80,10 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         if (own.Count == 0)
             own.AddRange(PathHomes.StoredFor(state, spec) is { Paths.IsEmpty: true } beside
                 ? [beside.NodeId]
-                : SidecarHomes[task.ServiceId]);
+                : SharerHomes[task.ServiceId]);
         if (own.Count == 0 && LastNodeOf(task) is { } lastNode && Dependencies.Of(spec).IsEmpty
             && (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData)
-                || HasStatefulSidecar(task.ServiceId)))
+                || HasStatefulSharer(task.ServiceId)))
             own.Add(lastNode);
         own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
@@ -246,8 +246,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private string ServiceNameOf(ServiceTask task) => PathHomes.KeyOf(state.SpecOf(task));
 
-    private bool HasStatefulSidecar(ServiceId service) =>
-        !state.Volumes.IsEmpty && WithStatefulSidecars.Contains(service);
+    private bool HasStatefulSharer(ServiceId service) =>
+        !state.Volumes.IsEmpty && WithStatefulSharers.Contains(service);
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
     private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= SpecialNodes.ManyFailures

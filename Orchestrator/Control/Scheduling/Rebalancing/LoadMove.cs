@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// Either kind of move goes to a node that ranks better than the source, so no move is worth undoing. Relief lowers
 /// the higher of the two loads. A move for availability evens the task counts, and creates no hotter node.
 /// </remarks>
-/// <param name="Freed">what the task and its sidecars use on the source</param>
+/// <param name="Freed">what the task and its sharers use on the source</param>
 /// <param name="Added">what they may use on the target</param>
 internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
 {

@@ -26,7 +26,7 @@ public sealed record Dependency(string Service)
 }
 
 /// <summary>
-/// Parses and combines the sidecar options <c>swarmnet.network-from=SERVICE</c> and
+/// Parses and combines the co-location options <c>swarmnet.network-from=SERVICE</c> and
 /// <c>swarmnet.volumes-from=SERVICE[:ro|:rw],…</c>
 /// </summary>
 public static class Dependencies

@@ -82,7 +82,7 @@ internal static class Proposing
             if (applied.Accepted)
                 return [];
             subject = applied.Refusal?.Subject ?? "";
-            // This row also orders the writes of sidecars and of services that gain host access.
+            // This row also orders the writes of sharers and of services that gain host access.
             if (changes.Any(change => change.Value is AccessSettings))
                 attempts = Math.Max(attempts, AttemptsOnSharedRow);
         }

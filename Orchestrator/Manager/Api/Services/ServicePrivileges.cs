@@ -99,8 +99,8 @@ internal static class ServicePrivileges
         {
             var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
             if (gainsAccess)
-                RequireTrustedSidecars(caller, state, next);
-            // A transaction cannot require that a sidecar or its source is absent, so a shared row orders these writes.
+                RequireTrustedSharers(caller, state, next);
+            // A transaction cannot require that a sharer or its source is absent, so a shared row orders these writes.
             if (gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)))
                 guards.Add(Change.Update(access));
         }
@@ -119,7 +119,7 @@ internal static class ServicePrivileges
         && !state.Claims.StartingWith(Claim.OnSource(created.Namespace, created.Spec.Name)).Any()
         && !HostNeeds.Of(created.Spec, state, apiPort).Any();
 
-    /// <summary>Concurrent writers already see the sources of a stored, restricted sidecar.</summary>
+    /// <summary>Concurrent writers already see the sources of a stored, restricted sharer.</summary>
     private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
         old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(source));
 
@@ -132,7 +132,7 @@ internal static class ServicePrivileges
             _ => change,
         });
 
-    /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sidecars.</summary>
+    /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sharers.</summary>
     public static void RequireControl(
         ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
@@ -140,7 +140,7 @@ internal static class ServicePrivileges
         if (caller.Has(Unchecked))
             return;
         var group = ServiceReach.Closure(
-            service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sidecars(state, member)));
+            service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sharers(state, member)));
         foreach (var member in group)
         {
             var subject = $"service {member.Spec.Name}"
@@ -180,14 +180,14 @@ internal static class ServicePrivileges
             select access;
     }
 
-    /// <summary>A sidecar that was admitted while its source had no access would inherit it unchecked.</summary>
-    private static void RequireTrustedSidecars(Caller caller, StateSnapshot state, Service service)
+    /// <summary>A sharer that was admitted while its source had no access would inherit it unchecked.</summary>
+    private static void RequireTrustedSharers(Caller caller, StateSnapshot state, Service service)
     {
-        foreach (var sidecar in ServiceReach.Closure(service, one => ServiceReach.Sidecars(state, one)).Skip(1))
-            if (ServiceReach.SpecsInUse(state, sidecar).Any(spec => spec.Restrictions != HostRestrictions.None)
-                && (ulong)state.RevisionsOf(sidecar.Id).Count(one => one.MadeBy == caller.Name) != sidecar.Revision)
-                throw ApiException.Conflict($"service {sidecar.Spec.Name} shares the network or volumes of "
+        foreach (var sharer in ServiceReach.Closure(service, one => ServiceReach.Sharers(state, one)).Skip(1))
+            if (ServiceReach.SpecsInUse(state, sharer).Any(spec => spec.Restrictions != HostRestrictions.None)
+                && (ulong)state.RevisionsOf(sharer.Id).Count(one => one.MadeBy == caller.Name) != sharer.Revision)
+                throw ApiException.Conflict($"service {sharer.Spec.Name} shares the network or volumes of "
                     + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "
-                    + $"permissions wrote it: remove {sidecar.Spec.Name} first");
+                    + $"permissions wrote it: remove {sharer.Spec.Name} first");
     }
 }

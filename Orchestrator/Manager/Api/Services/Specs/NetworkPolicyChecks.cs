@@ -18,7 +18,7 @@ internal static class NetworkPolicyChecks
             return;
         if (ServiceOptions.NetworkFrom.Of(spec) is [var owner])
             throw ApiException.Bad(
-                $"label {option.Label}: a sidecar shares the network of {owner.Service}: set it on that service");
+                $"label {option.Label}: this service shares the network of {owner.Service}: set it on that service");
         var carried = state.NetworksOf(spec);
         if (spec.Template.Networks.FirstOrDefault(one => carried.All(network => network.Id.Value != one.Network))
             is { } other)
