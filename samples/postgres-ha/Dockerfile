@@ -6,7 +6,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* /var/lib/postgresql/* \
  && usermod --uid 5432 postgres \
  && install -d -o postgres -m 700 /data
-COPY bin/ /usr/local/bin/
+COPY scripts/ /usr/local/bin/
 ENV PATH=/usr/lib/postgresql/17/bin:/usr/local/bin:/usr/bin LANG=C.UTF-8 PGHOST=/tmp \
     PATRONICTL_CONFIG_FILE=/patroni.yaml
 USER postgres
