@@ -17,7 +17,7 @@ internal sealed record AppliedPlan(
     /// <exception cref="ComposeException">errors in the other objects</exception>
     public static AppliedPlan Of(
         string space, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> mayLeaveOut,
-        IReadOnlyList<ExistingObject> existing, GatewayPortsDto? gateway = null)
+        IReadOnlyList<ExistingObject> existing, GatewayPortsDto gateway)
     {
         var objects = stored.ToDictionary(one => one.Source.Path, StringComparer.Ordinal);
         var read = new Dictionary<string, Manifest>(StringComparer.Ordinal);
@@ -45,7 +45,7 @@ internal sealed record AppliedPlan(
     }
 
     private static AppliedPlan Translate(
-        string space, IEnumerable<Manifest> manifests, IReadOnlyList<ExistingObject> existing, GatewayPortsDto? gateway)
+        string space, IEnumerable<Manifest> manifests, IReadOnlyList<ExistingObject> existing, GatewayPortsDto gateway)
     {
         var input = new ManifestInput
         {
@@ -55,7 +55,7 @@ internal sealed record AppliedPlan(
             Manifests = [.. manifests.OrderBy(one => KubeName.Of(one).Origin, StringComparer.Ordinal)],
             IsIncremental = true,
             Existing = existing,
-            Gateway = gateway ?? new(),
+            Gateway = gateway,
         };
         var plan = input.Manifests.IsEmpty ? new ManifestPlan([], []) : ManifestPlanner.Plan(input);
         var own = plan.Namespaces.FirstOrDefault(one => one.Namespace == space);
