@@ -62,7 +62,7 @@ write_archive() { # write_archive FILE IMAGE ...
 }
 
 begin_image postgres 999
-add_programs /usr/lib/postgresql/17/bin/{postgres,initdb,pg_ctl,pg_isready,psql}
+add_programs /usr/lib/postgresql/17/bin/{postgres,initdb,pg_ctl,pg_isready,psql,pg_dump,pg_restore}
 add /usr/lib/postgresql/17/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC
 rm -rf "$root/usr/share/postgresql/17/man"
 add /usr/share/postgresql/17

@@ -118,8 +118,9 @@ internal sealed partial class DeadHostTests
             echo correct horse battery | tee restic-password.txt >passphrase.txt
             swarmnet update --down-after 15s
             swarmnet network create net
+            echo secret | swarmnet secret create pw -
             {Create} --name db --network net --constraint node.hostname==host{doomed} \
-              --mount src=data,dst=/var/lib/postgresql/data -e POSTGRES_PASSWORD=secret \
+              --mount src=data,dst=/var/lib/postgresql/data --secret pw -e POSTGRES_PASSWORD_FILE=/run/secrets/pw \
               --health-cmd 'pg_isready -h 127.0.0.1' --health-interval 3s --health-start-period 3m postgres:17
             swarmnet service update -q --constraint-rm node.hostname==host{doomed} db
             swarmnet exec db psql -U postgres -c 'create table orders as select generate_series(1, 100)'

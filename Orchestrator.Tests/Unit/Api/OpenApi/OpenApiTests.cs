@@ -65,6 +65,8 @@ public sealed class OpenApiTests
     public async Task A_read_responds_as_described(string route)
     {
         await PopulateAsync();
+        if (route.EndsWith("/replacement", StringComparison.Ordinal))
+            await _host.SendAsync("DELETE", "/nodes/web?force=1");
         var answer = await CheckAsync(route, route.EndsWith("/ignored-host-access", StringComparison.Ordinal) ? "?requested=devices" : "");
         Assert.That(answer.Body.Trim(), Is.Not.EqualTo("[]").And.Not.EqualTo("{}"), "an empty response fits any type: extend PopulateAsync");
     }
