@@ -72,6 +72,13 @@ internal sealed class TaskRunner(
         _signal.Set();
     }
 
+    /// <summary>
+    /// The end of a suspended task lets the managers switch its volume. Unless its shutdown is saved by then, the next
+    /// daemon could resume it on the stale copy.
+    /// </summary>
+    public static bool MustSaveBefore(Step.Report report, TaskRecord task) =>
+        task.Status.Suspension is not null && report.Status.State.IsTerminal();
+
     /// <summary>Something may have happened to the container.</summary>
     public void Hint()
     {
@@ -96,6 +103,8 @@ internal sealed class TaskRunner(
                 case Step.Forget:
                     return;
                 case Step.Report report:
+                    if (MustSaveBefore(report, view.Task))
+                        events.SaveNow();
                     Update(now => ReferenceEquals(now, view) ? TaskProgress.Took(now, report) : now);
                     break;
                 case Step.Call call:

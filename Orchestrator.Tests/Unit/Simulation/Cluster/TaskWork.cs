@@ -60,6 +60,8 @@ internal sealed class TaskWork
                     _agent.Forget(View.Task.TaskId);
                     return;
                 case Step.Report report:
+                    if (TaskRunner.MustSaveBefore(report, View.Task))
+                        _agent.Save();
                     Update(TaskProgress.Took(View, report));
                     break;
                 case Step.Call call:
