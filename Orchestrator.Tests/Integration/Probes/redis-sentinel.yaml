@@ -18,6 +18,7 @@ services:
       placement:
         constraints: [node.role == worker]
       labels:
+        swarmnet.reschedule: never
         swarmnet.primary.cmd: redis-cli role | grep -qx master
         swarmnet.ready.cmd: >-
           redis-cli role | grep -qx master || { redis-cli role | grep -qx connected
