@@ -78,7 +78,7 @@ internal sealed partial class DeadHostTests
         // The first attempt loses its client and its leader while the database initializes.
         await RunAsync("""
             swarmnet node replace -f host3 >first.log 2>&1 &
-            until grep -q 'is starting' first.log; do kill -0 $!; sleep 0.2; done
+            until grep -q 'is starting' first.log; do kill -0 $! || { cat first.log; exit 1; }; sleep 0.2; done
             kill -9 $!
             """);
         await _manager.Kill9Async();

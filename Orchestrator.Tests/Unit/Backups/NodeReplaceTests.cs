@@ -62,6 +62,18 @@ internal sealed class NodeReplaceTests
     }
 
     [Test]
+    public async Task A_host_that_responds_without_its_daemon_is_refused()
+    {
+        await StartAsync("Stop");
+        Cluster.Set(NodeState.Down, "a");
+        _shop.Host.Context.Manager = _shop.Host.Context.Manager! with
+        {
+            ProbeDataPaths = (nodes, _) => Task.FromResult<IReadOnlySet<int>?>(nodes.ToHashSet()),
+        };
+        await FailAsync(Replace, "may still be writing");
+    }
+
+    [Test]
     public async Task A_volume_without_a_backup_keeps_the_other_volumes_of_its_task_until_it_is_reset()
     {
         await StartAsync("Stop", "");

@@ -16,6 +16,7 @@ using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.NodeAgent.Engines;
+using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.NodeAgent.Tasks;
 using Orchestrator.Raft.Log;
 
@@ -452,6 +453,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         Stats = manager.Output,
         Streams = manager.Streams,
         Usage = manager.Usage,
+        ProbeDataPaths = new DataPathProbe(_context.Time).RunAsync,
     };
 
     private void Activate(StoredNode state, LiveIdentity identity, RunningManager? manager)

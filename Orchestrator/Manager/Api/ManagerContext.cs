@@ -32,6 +32,10 @@ public sealed record ManagerContext(
     /// <summary>Resolves the hosts of domains for diagnosis.</summary>
     public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;
 
+    /// <inheritdoc cref="Sessions.DispatchingContext.ProbeDataPaths"/>
+    public Func<ImmutableArray<int>, CancellationToken, Task<IReadOnlySet<int>?>> ProbeDataPaths { get; init; } =
+        static (_, _) => Task.FromResult<IReadOnlySet<int>?>(null);
+
     /// <summary>The state as the caller's namespace sees it; the whole state for cluster-level work.</summary>
     public StateSnapshot State => IsScoped ? Store.Current.In(Namespace) : Store.Current;
 

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Sessions.Networks;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>The node that <c>node replace</c> means. It may have been removed already. Pure.</summary>
+/// <summary>The node that <c>node replace</c> means. It may have been removed already.</summary>
 internal sealed record DeadNode(NodeId Id, string Hostname)
 {
     /// <summary>A new host may have the same name, so nodes that are down or removed come first.</summary>
@@ -30,12 +30,8 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
         bool IsMeant(string id, string host) => id == text || host.Equals(text, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>The node is down, but no probe through the overlay network has failed.</summary>
-    public static bool MayRunTasks(StateSnapshot state, Node node) =>
-        !node.Status.IsDataPathDown && DataPathMonitor.IsProbed(state, node);
-
     /// <exception cref="ApiException">the host may have newer data than the backups, and still write</exception>
-    public static void RequireDead(StateSnapshot state, Node node)
+    public static void RequireDown(Node node)
     {
         var host = node.Description.Hostname;
         if (node.IsReady)
@@ -43,9 +39,20 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
                 + $"the volumes instead: swarmnet node drain --move-volumes {host}");
         if (!node.IsDown)
             throw ApiException.Conflict($"node {host} is not down yet: try again when swarmnet node ls shows Down");
-        if (MayRunTasks(state, node))
-            throw ApiException.Conflict($"only the daemon of node {host} seems to be down, so its tasks may still be "
-                + "writing. Start the daemon, or power off the host. If it is off, first run swarmnet node rm --force "
-                + node.Id);
+    }
+
+    /// <summary>
+    /// Also pings the host's kernel. The stored result of the leader's pings does not tell a response from a ping that
+    /// could not be sent.
+    /// </summary>
+    /// <inheritdoc cref="RequireDown"/>
+    public async Task RequireDeadAsync(ManagerContext manager, CancellationToken ct)
+    {
+        if (manager.Store.Current.Node(Id) is not { } node)
+            return;
+        RequireDown(node);
+        if (RouteChanges.MayCarryTraffic(node) && await manager.ProbeDataPaths([node.Number], ct) is { Count: > 0 })
+            throw ApiException.Conflict($"only the daemon of node {Hostname} is down: the host responds, and its tasks "
+                + "may still be writing. Start the daemon, or power off the host");
     }
 }

@@ -77,7 +77,7 @@ internal static class NodeWrites
         {
             if (state.Node(id) is not { } node)
                 return [];
-            DeadNode.RequireDead(state, node);
+            DeadNode.RequireDown(node);
             var (group, removal) = (manager.Group.Status, Removal(state, node, manager.Time.GetUtcNow()));
             return group.MemberOf(id) is null
                 ? removal

@@ -16,9 +16,6 @@ internal sealed class ReplacementEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/nodes/{id}/replacement";
 
-    /// <summary>For the first probe of a node that has just been marked down.</summary>
-    private const int ProbeSeconds = 8;
-
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet(Path, PlanAsync).Requires(Verb.Read, "volume-backup");
@@ -31,21 +28,16 @@ internal sealed class ReplacementEndpoints(ApiContext context)
         var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         manager.Require(new(Verb.Delete, "node"), "a replacement removes the node");
         var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
-        for (var waited = 0; waited < ProbeSeconds && MayRunTasks(manager.Store.Current); waited++)
-            await Task.Delay(TimeSpan.FromSeconds(1), manager.Time, ct);
-        var state = manager.State;
-        if (state.Node(dead.Id) is { } node)
-            DeadNode.RequireDead(state.Unscoped, node);
-        var plan = await new ReplacementPlan(manager, state, dead).CreateAsync(ct);
+        await dead.RequireDeadAsync(manager, ct);
+        var plan = await new ReplacementPlan(manager, manager.State, dead).CreateAsync(ct);
         await Respond.JsonAsync(http, plan, NodeReplacementJson.Wire.NodeReplacementDto);
-
-        bool MayRunTasks(StateSnapshot all) => all.Node(dead.Id) is { } known && DeadNode.MayRunTasks(all, known);
     }
 
     private async Task RemoveAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
+        await dead.RequireDeadAsync(manager, http.RequestAborted);
         await NodeWrites.RemoveDeadAsync(manager, dead.Id, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }

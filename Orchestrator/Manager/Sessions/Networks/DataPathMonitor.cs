@@ -10,7 +10,7 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);
 
-    public static bool IsProbed(StateSnapshot state, Node node) =>
+    private static bool IsProbed(StateSnapshot state, Node node) =>
         node is { IsDown: true, Number: not 0, Status.HasLeft: false } && state.TasksOn(node.Id).Values.Any(
             task => !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
                 && (ServiceRoutes.IsWanted(task) || task.Status.IsPrimary));
