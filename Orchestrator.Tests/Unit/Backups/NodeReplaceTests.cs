@@ -107,8 +107,21 @@ internal sealed class NodeReplaceTests
         _rig.SetPolicy(member, consistency: BackupConsistency.Live);
         _rig.BackUp(member);
         Cluster.Set(NodeState.Down, "a");
-        Assert.That(await _shop.SucceedAsync(Replace), Does.Contain($"swarmnet volume reset {member}"));
+        Assert.That(await _shop.SucceedAsync(Replace), Does.Contain($"other members: swarmnet volume reset {member}"));
         Assert.That(Cluster.Copies, Does.Contain($"{member} a"));
+    }
+
+    [TestCase("Stop", "backup: swarmnet volume restore data")]
+    [TestCase("Command", "volume reset data, and then swarmnet volume restore data")]
+    public async Task The_last_member_is_shown_with_its_backup_and_the_way_to_restore_it(string kind, string advice)
+    {
+        await StartAsync(kind);
+        await _shop.SucceedAsync("service update -d --label-add swarmnet.primary.tcp=5432 db");
+        Cluster.Set(NodeState.Down, "a");
+        var outcome = await _shop.RunAsync(Replace);
+        using var all = Assert.EnterMultipleScope();
+        Assert.That(outcome.Out, Does.Match("data +0000000. .* ago +leave alone"));
+        Assert.That(outcome.Error, Does.Contain("no other member").And.Contain(advice));
     }
 
     [TestCase("service update -d --label-add swarmnet.primary.tcp=5432 db", "replicated software")]

@@ -13,16 +13,31 @@ internal static class ReplicaVolumes
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
     /// <summary>Other slots of its service have data of their own. They may be replicas or shards.</summary>
-    public static bool IsMember(StateSnapshot state, Volume copy)
+    public static bool IsMember(StateSnapshot state, Volume copy) =>
+        IsReplicated(state, copy) || PeersOf(state, copy).Any();
+
+    /// <summary>For a lost member. If it was the last one, an empty start would lose all the data.</summary>
+    public static string Advice(StateSnapshot state, Volume copy)
     {
-        var services = copy.Slots.Select(ServiceOf).ToHashSet();
-        return IsReplicated(state, copy) || state.Volumes.Values
-            .Where(other => other.IsActive && other.Namespace == copy.Namespace).SelectMany(other => other.Slots)
-            .Any(slot => services.Contains(ServiceOf(slot)) && !copy.Slots.Contains(slot));
+        var reset = $"swarmnet volume reset {EngineNames.Arguments(copy.Name)}";
+        if (PeersOf(state, copy).Any(peer => state.Node(peer.NodeId) is { IsDown: false }))
+            return $"let it start empty and copy the data from the other members: {reset}";
+        var text = "first check where the data is left: no other member of its service is on a node that is up. If "
+            + $"a member elsewhere has the data: {reset}";
+        var catalog = new BackupCatalog(state);
+        if (catalog.PolicyOf(copy.Namespace, copy.PlainName) is not { } policy)
+            return text;
+        var saved = BackupCatalog.Arguments(copy.Namespace, catalog.SavedAs(copy.Namespace, copy.PlainName));
+        var first = policy.Settings.Command.IsEmpty ? "" : $"stop the clients, run {reset}, and then ";
+        return $"{text}; otherwise restore the backup: {first}swarmnet volume restore {saved}";
     }
 
-    public static string Advice(Volume copy) => "let it start empty and copy the data from the other members: "
-        + $"swarmnet volume reset {EngineNames.Arguments(copy.Name)}";
+    private static IEnumerable<Volume> PeersOf(StateSnapshot state, Volume copy)
+    {
+        var services = copy.Slots.Select(ServiceOf).ToHashSet();
+        return state.Volumes.Values.Where(other => other.IsActive && other.Namespace == copy.Namespace
+            && other.Slots.Any(slot => services.Contains(ServiceOf(slot)) && !copy.Slots.Contains(slot)));
+    }
 
     private static string ServiceOf(string slot) => slot[..slot.LastIndexOf('.')];
 }

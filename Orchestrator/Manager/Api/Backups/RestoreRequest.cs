@@ -133,7 +133,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         ClusterLevel.Require(manager, Formats.DataSafety, "restores of a lost volume from a dump");
         if (ReplicaVolumes.IsReplicated(state, lost))
             throw ApiException.Conflict($"volume {name} belongs to a member of replicated software, so a dump could "
-                + $"overwrite newer data. Instead, {ReplicaVolumes.Advice(lost)}");
+                + $"overwrite newer data. Instead, {ReplicaVolumes.Advice(state, lost)}");
         if (LoadReadiness.WriterOf(state, lost) is null)
             throw ApiException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is none: "
                 + "deploy its service, or scale it up");

@@ -63,7 +63,17 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
             foreach (var row in rows)
                 row.Reason ??= $"its task also needs volume {blocked.Name}: restore or reset that one, and then run "
                     + $"swarmnet node replace {dead.Hostname}";
+        foreach (var row in rows.Where(row => row is { Reason: not null, Snapshot: null }))
+            AddLastBackup(row);
         return rows;
+    }
+
+    /// <summary>From the stored runs. A user who sees no backup may give up data that can be restored.</summary>
+    private void AddLastBackup(LostVolumeDto row)
+    {
+        var last = _catalog.BackupsOf(manager.Namespace, _catalog.SavedAs(manager.Namespace, row.Name))
+            .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
+        (row.Snapshot, row.SnapshotTime) = (last?.Snapshot, last?.PhaseStartedAt);
     }
 
     private static bool CanRestore(List<LostVolumeDto> rows) => rows.TrueForAll(row => row.Reason is null);
@@ -78,7 +88,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         var policy = _catalog.PolicyOf(copy.Namespace, copy.PlainName);
         if (ReplicaVolumes.IsMember(state, copy))
         {
-            var text = $"it belongs to one of several replicas. If they replicate, {ReplicaVolumes.Advice(copy)}";
+            var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
             return policy is null || copy.IsPerNode || ReplicaVolumes.IsReplicated(state, copy)
                 ? text
                 : $"{text}; if they are independent: swarmnet volume restore {arguments}";
