@@ -27,6 +27,7 @@ public static class ManifestPlanner
                 .Select(group => new ObjectSet(input, group.Key, group)).ToArray();
             plans.AddRange(sets.Select(set => NamespaceTranslation.Plan(set, volumes)));
             volumes.ReportUnclaimed();
+            objects.ForEach(MisplacedSettings.Warn);
             HookTranslation.WarnOfNamespaces(sets);
             UnreachablePeers.WarnOfNamespaces(objects);
             UnreachablePeers.WarnOfApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);

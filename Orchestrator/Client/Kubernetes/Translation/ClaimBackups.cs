@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <summary>The backup policies in the annotations of a namespace's claims and claim templates.</summary>
 internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
 {
-    private const string Name = "swarmnet.backup";
+    private const string Name = BackupSection.Annotation;
     private const string Prefix = $"{Name}.";
 
     private readonly SortedDictionary<string, PlannedBackup> _planned = new(StringComparer.Ordinal);
@@ -21,7 +21,7 @@ internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
         ImmutableArray<YamlEntry> entries =
         [
             .. from entry in (annotations.Value as YamlMap)?.Entries ?? []
-               where entry.Key.StartsWith(Name, StringComparison.Ordinal)
+               where BackupSection.IsAnnotation(entry.Key)
                select entry with { Key = entry.Key.Replace(Prefix, "", StringComparison.Ordinal) },
         ];
         if (entries.IsEmpty)

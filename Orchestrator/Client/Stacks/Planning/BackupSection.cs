@@ -12,6 +12,11 @@ internal sealed class BackupSection(
     public const string Key = "x-swarmnet-backup";
     public const string CertificatesKey = "repository-ca";
 
+    /// <summary>The prefix of the keys in the annotations of a claim.</summary>
+    public const string Annotation = "swarmnet.backup";
+
+    public static bool IsAnnotation(string key) => key.StartsWith(Annotation, StringComparison.Ordinal);
+
     public BackupPolicyDto Read(string volume, string stack)
     {
         var command = Command("command");

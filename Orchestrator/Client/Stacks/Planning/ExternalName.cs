@@ -26,6 +26,7 @@ internal static class ExternalName
             if (entry.Key is not (External or Name) && !entry.Value.IsNull && !Interpolation.IsExtension(entry.Key))
                 thing.Error(entry.Key, "an external object is used as it is and cannot be configured here: remove "
                     + "either this key or external");
+        thing.WarnOfUnreadExtensions();
         return name ?? key;
     }
 }

@@ -168,10 +168,19 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
                 problems.Error(entry.KeyPlace, $"{At(Shown.Short(entry.Key))}: unknown key. "
                     + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
                         ?? $"Valid keys: {string.Join(", ", _asked.Order(StringComparer.Ordinal))}"));
-            // At the top level, it may define an anchor.
-            else if (path.Length > 0 && !_asked.Contains(entry.Key)
-                && entry.Key.StartsWith(BackupSection.Key, StringComparison.Ordinal))
-                Warning(entry.Key, $"has no effect: write {BackupSection.Key} in an entry of the top-level volumes");
+        // At the top level, an extension may define an anchor.
+        if (path.Length > 0)
+            WarnOfUnreadExtensions();
+    }
+
+    /// <summary>Compose accepts any extension, so a misspelled or misplaced one of swarmnet is no error.</summary>
+    public void WarnOfUnreadExtensions()
+    {
+        foreach (var entry in map.Entries)
+            if (entry.Key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase) && !_asked.Contains(entry.Key))
+                Warning(entry.Key, "has no effect. " + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
+                    ?? $"Write {BackupSection.Key} in an entry of the top-level volumes, and "
+                    + $"{ServiceAutoscaling.Key} or {ServicePod.Key} directly in a service"));
     }
 
     public T? Read<T>(string key, Func<string, T> parse)

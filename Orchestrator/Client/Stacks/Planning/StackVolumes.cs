@@ -9,6 +9,7 @@ internal sealed class StackVolumes
 {
     private readonly SortedDictionary<string, StackVolume> _known = new(StringComparer.Ordinal);
     private readonly List<(StackVolume Volume, Section Section)> _backups = [];
+    private readonly HashSet<string> _mounted = [];
     private readonly ProblemList _problems;
 
     public StackVolumes(Section root, StackMarks marks)
@@ -27,7 +28,10 @@ internal sealed class StackVolumes
     public StackVolume? Find(string key, ComposePlace place, string path)
     {
         if (_known.TryGetValue(key, out var volume))
+        {
+            _mounted.Add(volume.Name);
             return volume;
+        }
         _problems.Error(place, $"{path}: volume \"{Shown.Short(key)}\" is not defined in the top-level "
             + "\"volumes\" section. " + (Suggestions.DidYouMean(Shown.Short(key), _known.Keys)
                 ?? $"Add it there ({Shown.Short(key)}:), or use ./{Shown.Short(key)} for a bind mount"));
@@ -46,6 +50,8 @@ internal sealed class StackVolumes
                 file => sources.ReadText(sources.FullPath(file, place.Source.Folder), place)).Read(volume.Name, name);
             if (planned.Exists(other => other.Policy.Volume == policy.Volume))
                 section.Error($"volume {policy.Volume} already has a policy under another key: remove one of the two");
+            if (!volume.IsExternal && !_mounted.Contains(volume.Name))
+                _problems.Warning(section.Place, $"{section.Path}: may have no effect: no service mounts this volume");
             planned.Add(new(policy, section.Place));
         }
         return [.. planned];
@@ -54,13 +60,16 @@ internal sealed class StackVolumes
     private static StackVolume Plan(string key, Section volume, StackMarks marks)
     {
         if (ExternalName.Of(volume, key) is { } external)
-            return new StackVolume(external, new VolumeOptionsDto());
+            return new StackVolume(external, new VolumeOptionsDto(), IsExternal: true);
         if (volume.Text("driver") == PodNames.ScratchDriver)
             return Scratch(key, volume);
         var (driver, options) = (volume.Text("driver"), volume.Map("driver_opts"));
+        var labels = volume.Map("labels");
+        if (labels?.Keys.FirstOrDefault(BackupSection.IsAnnotation) is { } label)
+            volume.Warning("labels", $"{Shown.Short(label)} has no effect: write the policy in {BackupSection.Key}");
         var planned = new StackVolume(volume.Text("name") ?? marks.NameOf(key), new VolumeOptionsDto
         {
-            Labels = marks.Label(volume.Map("labels")),
+            Labels = marks.Label(labels),
             DriverConfig = driver is null && options is null
                 ? null : new DriverDto { Name = driver, Options = options },
         });
@@ -87,4 +96,4 @@ internal sealed class StackVolumes
 }
 
 /// <param name="Name">that it has on the nodes</param>
-internal sealed record StackVolume(string Name, VolumeOptionsDto Options);
+internal sealed record StackVolume(string Name, VolumeOptionsDto Options, bool IsExternal = false);

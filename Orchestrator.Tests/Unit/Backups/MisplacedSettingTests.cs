@@ -1,0 +1,54 @@
+using Orchestrator.Tests.Unit.Kubernetes;
+
+namespace Orchestrator.Tests.Unit.Backups;
+
+/// <summary>A setting that nothing reads causes a warning: its author relies on backups that would never run.</summary>
+internal sealed class MisplacedSettingTests
+{
+    private const string Policy = "{ repository: /backups, password-secret: restic }";
+
+    [TestCase($"data: {{ x-swarmnet-bakup: {Policy} }}", "Did you mean x-swarmnet-backup")]
+    [TestCase($"data: {{ external: true, x-swarmnet-backups: {Policy} }}", "Did you mean x-swarmnet-backup")]
+    [TestCase("data: { x-swarmnet-autoscale: { max: 2 } }", "x-swarmnet-autoscale: has no effect")]
+    [TestCase("data: { labels: [swarmnet.backup.schedule=@daily] }", "write the policy in x-swarmnet-backup")]
+    [TestCase($"data: {{}}, other: {{ x-swarmnet-backup: {Policy} }}", "no service mounts this volume")]
+    public async Task In_a_Compose_file(string volumes, string warning) =>
+        Assert.That(await WarningsAsync(Compose(volumes)), Does.Contain(warning));
+
+    [TestCase($"data: {{ x-own: 1, x-swarmnet-backup: {Policy} }}")]
+    [TestCase($"data: {{}}, other: {{ external: true, x-swarmnet-backup: {Policy} }}")]
+    public async Task Settings_that_apply_and_foreign_extensions_cause_no_warning(string volumes) =>
+        Assert.That(await WarningsAsync(Compose(volumes)), Does.Not.Contain("no effect"));
+
+    [TestCase("PersistentVolumeClaim", "labels", "swarmnet.backup.schedule", "of a claim")]
+    [TestCase("PersistentVolumeClaim", "annotations", "swarmnet.bakup.schedule", "of a claim")]
+    [TestCase("Service", "annotations", "swarmnet.primary.http", "of the workload")]
+    [TestCase("Service", "annotations", "swarmnet.backup.schedule", "of a claim")]
+    public async Task In_a_manifest(string kind, string field, string key, string advice)
+    {
+        var spec = kind == "Service" ? "type: ExternalName, externalName: db.test" : "accessModes: [ReadWriteOnce]";
+        var warnings = await WarningsAsync($$"""
+            apiVersion: v1
+            kind: {{kind}}
+            metadata: { name: db, {{field}}: { {{key}}: x } }
+            spec: { {{spec}} }
+            """, "apply -f -");
+        Assert.That(warnings, Does.Match($"{key}.*has no effect.*{advice}"));
+    }
+
+    private static string Compose(string volumes) => $$"""
+        x-swarmnet-defaults: {}
+        services: { db: { image: app, network_mode: host, volumes: ["data:/data"] } }
+        secrets: { restic: { content: password } }
+        volumes: { {{volumes}} }
+        """;
+
+    private static async Task<string> WarningsAsync(
+        string file, string command = "stack deploy -d --resolve-image never -c - shop")
+    {
+        await using var cluster = await ManifestCluster.StartAsync();
+        var outcome = await cluster.RunAsync(command, file);
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+        return outcome.Error;
+    }
+}
