@@ -55,6 +55,20 @@ public sealed class PrimaryNameTests
         Assert.That(Resolve(name), Is.EqualTo(Address).And.Not.EqualTo(Resolve("db")));
     }
 
+    [TestCase("primary.sql", "pg_db", true)]
+    [TestCase("primary.sql.default.svc.cluster.local", "pg_db", true)]
+    [TestCase("primary.sql", "app", false)]
+    public void The_prefix_works_with_a_service_name(string name, string backend, bool resolves)
+    {
+        AssertLeadsTo(null);
+        var spec = new ServiceNameSpec
+        {
+            Name = "pg_sql", DnsName = "sql", Network = new("net-net"), Services = [backend], Headless = true,
+        };
+        _view = _view with { Names = _view.Names.SetItem("sql", new() { Id = "sql", Spec = spec }) };
+        Assert.That(Resolve(name), Is.EqualTo(resolves ? Address : null));
+    }
+
     [Test]
     public void The_address_lasts_as_long_as_the_probe()
     {

@@ -18,6 +18,15 @@ internal static class ServiceNameRecords
     internal static string HostOf(RoutedTask task, NetworkAddress address) =>
         task.Aliases.LastOrDefault()?.ToLowerInvariant() ?? address.Address.Replace('.', '-');
 
+    /// <summary>The virtual addresses of its services' primaries. With several, clients must name the service.
+    /// </summary>
+    private static NetworkAddress[] PrimariesOf(RoutedName name, NameBackends backends) =>
+    [
+        .. backends.ServicesOf(name).SelectMany(service => service.Endpoints)
+            .Where(endpoint => endpoint.Network == name.Spec.Network)
+            .Select(endpoint => endpoint.PrimaryAddress).OfType<NetworkAddress>(),
+    ];
+
     private static DnsServiceName Of(RoutedName name, RoutedNetwork network, NameBackends backends)
     {
         var tasks = backends.TasksOf(name).ToArray();
@@ -31,6 +40,9 @@ internal static class ServiceNameRecords
                     DnsTables.Named(best.Select(task => task.Address), network), best.First().IsPublished,
                     subdomain.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
             });
+        if (PrimariesOf(name, backends) is [var primary])
+            hosts.TryAdd("primary", new DnsHost(
+                DnsTables.Named([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
         return new DnsServiceName(
             name.Stack,
             name.Address is { } address
