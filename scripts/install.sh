@@ -59,14 +59,16 @@ fetch() { # fetch FILE: from the release into the scratch folder
     case $release in
         https://* | http://*)
             if command -v curl >/dev/null; then
+                # The shell opens the file, because curl from a snap has its own /tmp.
                 curl -fsSL --proto-redir "=https,${release%%:*}" --connect-timeout 30 --speed-time 60 \
-                    -o "$scratch/$1" "$release/$1"
+                    "$release/$1" >"$scratch/$1"
             elif command -v wget >/dev/null; then
                 wget -nv -T 60 -t 2 -O "$scratch/$1" "$release/$1"
             else
                 fail "a download needs curl or wget: install one, or name a folder with a copy of the release"
             fi
             ;;
+        file://*%[0-9A-Fa-f][0-9A-Fa-f]*) curl -fsS "$release/$1" >"$scratch/$1" ;; # decodes the path
         *) cp "${release#file://}/$1" "$scratch/$1" ;;
     esac || fail "cannot get $1 from the release; nothing was changed"
 }
@@ -151,6 +153,11 @@ install_client() {
     fi
     install_binary
     echo "installed $bin_dir/swarmnet"
+    if ! found=$(command -v swarmnet); then
+        echo "install.sh: warning: $bin_dir is not in PATH; add it to run swarmnet by name" >&2
+    elif [ "$(readlink -f "$found")" != "$(readlink -f "$bin_dir/swarmnet")" ]; then
+        echo "install.sh: warning: PATH selects $found instead; remove it, or put $bin_dir first" >&2
+    fi
 }
 
 install_all() {
@@ -232,7 +239,7 @@ if [ "$action" = uninstall ]; then
     uninstall_all
 else
     [ "$purge" = no ] || fail "--purge requires --uninstall"
-    { [ "$client" = yes ] && [ -w "$bin_dir" ]; } || require_root
+    { [ "$client" = yes ] && mkdir -p "$bin_dir" 2>/dev/null && [ -w "$bin_dir" ]; } || require_root
     [ -n "$binary_path" ] || find_binary
     case $binary_path in
         *://*) unpack_release "$binary_path" ;;

@@ -30,6 +30,13 @@ internal sealed class InstallerTests
         Assert.That(Directory.GetFileSystemEntries(_root).Select(Path.GetFileName), Is.EquivalentTo(["share", "swarmnet"]));
     }
 
+    [Test]
+    public async Task A_client_that_the_shell_would_not_find_gets_a_warning()
+    {
+        await using var release = await ServedRelease.StartAsync(Executable, Executable);
+        Assert.That((await InstallAsync(release.Folder)).Errors, Does.Match("warning: .*PATH"));
+    }
+
     [TestCaseSource(typeof(ServedRelease), nameof(ServedRelease.Faults))]
     public async Task A_damaged_release_changes_nothing(string fault, string message)
     {
