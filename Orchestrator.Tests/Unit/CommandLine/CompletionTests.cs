@@ -37,7 +37,7 @@ public sealed class CompletionTests
 
     [TestCase("", "access apply audit backup ca can-i certificate completion config context cp delete doctor events exec explain gateway get identity-provider image import info init join join-token leave log-level login logout logs machine namespace network node plugin port-forward queue rebalance restore role rollout rotate-key route secret service service-account service-name stack swarm top ui unlock unlock-key update user version volume webhook whoami")]
     [TestCase("jo", "join join-token")]
-    [TestCase("node |", "demote drain inspect ls promote ps rm update usage")]
+    [TestCase("node |", "demote drain inspect ls promote ps replace rm update usage")]
     [TestCase("service ps --no|", "--no-resolve --no-trunc")]
     [TestCase("node update --availability |", "active drain pause")]
     [TestCase("node update --role |", "manager worker")]

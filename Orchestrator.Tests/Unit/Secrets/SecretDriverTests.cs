@@ -15,6 +15,14 @@ internal sealed class SecretDriverTests : RouteFixture
     public Task EnableAsync() => Host.ApplyAsync(Change.Create(ScriptedPlugins.Enabled("vault", ExtensionPoints.Secrets)));
 
     [Test]
+    public async Task Changing_a_secret_of_a_stack_warns_that_a_deployment_reverts_it()
+    {
+        await SucceedAsync("secret create -l com.docker.stack.namespace=shop -d vault --driver-opt path=a shop_db");
+        foreach (var command in (string[])["update --driver vault --driver-opt path=b", "rollback"])
+            Assert.That((await SucceedAsync($"secret {command} shop_db")).Error, Does.Contain("next deployment of stack shop"));
+    }
+
+    [Test]
     public async Task Versions_move_between_drivers_and_data_and_roll_out()
     {
         await SucceedAsync("secret create -d vault --driver-opt path=a db");

@@ -147,6 +147,9 @@ public sealed record FileVersionDto
     [JsonIgnore(Condition = Never)]
     public int Running { get; set; }
 
+    /// <summary>The stack that deploys it; absent if there is none.</summary>
+    public string? Stack { get; set; }
+
     /// <summary>Which name it.</summary>
     public IReadOnlyList<FileUserDto> Services { get; set; } = [];
 }

@@ -139,7 +139,8 @@ internal static class StoredKinds
         Events = VolumeMoveEvents.Rule,
     };
 
-    public static readonly StoredKind<BackupPolicy> BackupPolicies = new(Table.BackupPolicies, "backup-policy", Formats.Pods)
+    public static readonly StoredKind<BackupPolicy> BackupPolicies = new(
+        Table.BackupPolicies, "backup-policy", Formats.Pods)
     {
         Events = BackupEvents.Policies,
         FieldFormat = Formats.OfBackupPolicy,

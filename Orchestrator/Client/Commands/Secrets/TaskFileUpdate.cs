@@ -86,6 +86,9 @@ internal static class TaskFileUpdate
     {
         var name = run.Arguments[0];
         var before = await TaskFileHistory.VersionsAsync(run, kind, name, ct);
+        if (before[0].Stack is { } stack)
+            run.Error.WriteLine($"Warning: the next deployment of stack {stack} sets {name} from the stack's files "
+                + "again. Change it there too.");
         if (run.IsOn("--dry-run"))
         {
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);

@@ -47,7 +47,8 @@ internal static class StackDeploy
 
     private static System.CommandLine.Option PruneFlag => Flag.Switch(
         Prune,
-        "Remove the stack's services and backup policies that are not in the files; with manifests, also secrets and configs");
+        "Remove the stack's services and backup policies that are not in the files; with manifests, also secrets "
+        + "and configs");
 
     private static Task<int> DiffAsync(Invocation run, CancellationToken ct) =>
         RunAsync(run, isPreview: true, builds: false, ct);

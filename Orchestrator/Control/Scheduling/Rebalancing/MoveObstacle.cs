@@ -22,7 +22,7 @@ internal static class MoveObstacle
             return new(service, "its tasks follow the tasks whose network or volumes they share", Passes: false);
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
-            return new(service, "its tasks stay with local volumes; allow them to move with --volume-failover",
+            return new(service, "its tasks stay with local volumes; move those with the command volume move",
                 Passes: false);
         if (!withLocalData && KeepsLocalData(state, service) is { } who)
             return new(service, $"{who} keep local data that would not move with them: name the service "

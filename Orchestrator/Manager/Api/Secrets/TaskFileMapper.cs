@@ -79,6 +79,7 @@ internal static class TaskFileMapper
                 Number = version.Number,
                 CreatedAt = version.Meta.CreatedAt,
                 Current = !version.IsReplaced,
+                Stack = version.Labels.GetValueOrDefault(StackLabels.Namespace),
                 Running = revisions[version.Id].Sum(revision => RunningOf(state, revision)),
                 Services = [.. ServiceFiles.UsersOf(state, version).Select(service => User(service, version))
                     .UnionBy(
