@@ -68,7 +68,6 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
     public async Task RejoinAsync(int host)
     {
         await WaitForContainersAsync(host, ".", count: 0);
-        await RunAsync("swarmnet leave --force", host);
         await JoinAsync(host, ManagerOtherThan(host));
         await WaitForNodesAsync();
     }

@@ -82,7 +82,7 @@ internal sealed class PostgresHaTests
         var before = await ReadContainerStartsAsync();
 
         await RunAsync($"volume backup {PostgresHa.VolumeTemplate}");
-        await RunAsync($"volume backup --repository {Site.Lab.Directory}/files --password-secret pg_backup {volume}");
+        await RunAsync($"volume backup --consistency stop {volume}");
         await RunAsync($"volume backup -d {volume}");
         await WaitForReasonAsync($"volume backup --show {volume}");
         await RunAsync($"volume backup --cancel {volume}");
