@@ -16,7 +16,7 @@ export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
 parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations soak chaos benchmarks
-  installation tutorial machines machine-stack)
+  database installation tutorial machines machine-stack)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -197,6 +197,8 @@ run_part() {
 
 run_native_part() {
   local concurrent='TestCategory=Long&TestCategory!=Quiet' quiet='TestCategory=Long&TestCategory=Quiet'
+  local database='FullyQualifiedName~.PostgresHaTests.|FullyQualifiedName~.A_replaced_host'
+  local other='FullyQualifiedName!~.PostgresHaTests.&FullyQualifiedName!~.A_replaced_host'
   start_native_build
   case $1 in labs-? | benchmarks | installation) build_releases ;; esac
   await_prerequisites
@@ -204,8 +206,9 @@ run_native_part() {
   case $1 in
     labs-1) run_lanes long "$concurrent" 8 1 4 ;;
     labs-2) run_lanes long "$concurrent" 8 5 8 ;;
-    load) run_integration "$1" "$quiet&FullyQualifiedName!~.Operations.&FullyQualifiedName!~.Soak." ;;
-    operations) run_integration "$1" "$quiet&FullyQualifiedName~.Operations." ;;
+    load) run_integration "$1" "$quiet&FullyQualifiedName!~.Operations.&FullyQualifiedName!~.Soak.&$other" ;;
+    operations) run_integration "$1" "$quiet&FullyQualifiedName~.Operations.&$other" ;;
+    database) run_integration "$1" "$quiet&($database)" ;;
     soak) run_integration "$1" "$quiet&FullyQualifiedName~.Soak." ;;
     chaos)
       script_test chaos scripts/chaos.sh

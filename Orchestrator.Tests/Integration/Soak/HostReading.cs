@@ -15,7 +15,8 @@ internal sealed record HostReading(string Name, double Value, double Tolerance)
         var data = cluster.Daemon(host).DataDirectory;
         HostReading[] readings =
         [
-            new("anonymous memory in MB", processes.Sum(pid => ProcessUsage.Megabytes(pid, "Anonymous")), 5),
+            .. processes.Select(pid => new HostReading(
+                $"anonymous MB of the {Programs.CommandLine(pid).Split(' ')[1]}", ProcessUsage.Megabytes(pid, "Anonymous"), 3)),
             new("descriptors", processes.Sum(pid => Directory.GetFileSystemEntries($"/proc/{pid}/fd").Length), 6),
             new("threads", processes.Sum(pid => Directory.GetDirectories($"/proc/{pid}/task").Length), 6),
             new("containers", Directory.GetDirectories($"{cluster.Lab.Directory}/{host}/data/containers").Length, 6),
