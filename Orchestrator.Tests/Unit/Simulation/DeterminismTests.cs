@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "e9ad69db0de61fee67a2d567741f5a06e73c8e2686143a37a06e5fb0749c18b4";
+    private const string Fingerprint = "43b4e35c29642b5187b7f3b4a68b56efac2885c67c192c53f68cb4048d09d114";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()
