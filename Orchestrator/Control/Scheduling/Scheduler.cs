@@ -71,14 +71,14 @@ public sealed class Scheduler
         {
             StackDelay = StackDelay,
         };
-        var groups = GroupsOf(tasks, state);
         var former = _waiting;
         _waiting = [];
-        var queues = QueueShares.AreEnabled(state) ? new QueueRun(state, run, tasks, groups, _waiting) : null;
-        if (queues is not null)
-            happened |= WakeEvents.Queues; // each decision repeats the claims
-        if (former.Count > 0)
-            groups.RemoveAll(group => GoesOnWaiting(group, tasks, former, happened));
+        // Forming a group is expensive, and only the queues need those that keep waiting.
+        var hasQueues = QueueShares.AreEnabled(state);
+        var groups = GroupsOf(tasks, state, skip: range => !hasQueues && Waits(range, happened));
+        var queues = hasQueues ? new QueueRun(state, run, tasks, groups, _waiting) : null;
+        if (hasQueues) // each decision repeats the claims
+            groups.RemoveAll(group => Waits(group.From..group.To, happened | WakeEvents.Queues));
         PackLargestFirst(groups, _table);
         if (queues is not null)
             queues.Place(groups);
@@ -88,6 +88,8 @@ public sealed class Scheduler
                     _waiting[group.Key] = wakes;
         Awaited = _waiting.Values.Aggregate(WakeEvents.None, (all, wakes) => all | wakes);
         return run.ToDecision(tasks);
+
+        bool Waits(Range range, WakeEvents events) => GoesOnWaiting(tasks.AsSpan(range), state, former, events);
     }
 
     /// <summary>Tries the service again at the next decision whatever happens: it is not what it was.</summary>
@@ -104,21 +106,22 @@ public sealed class Scheduler
     /// Nothing that refused it changed, and all its tasks say why they wait. One that pushes others out is always
     /// tried: its claim on the room that they leave is made anew in each decision.
     /// </summary>
-    private bool GoesOnWaiting(TaskGroup group, ServiceTask[] tasks,
+    private bool GoesOnWaiting(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> former, WakeEvents happened)
     {
-        if (group.Priority.MayEvict || !former.TryGetValue(group.Key, out var wakes) || (wakes & happened) != 0)
+        var key = (group[0].ServiceId, group[0].Revision);
+        if (!former.TryGetValue(key, out var wakes) || (wakes & happened) != 0 || Priority.Of(state, group[0]).MayEvict)
             return false;
-        for (var at = group.From; at < group.To; at++)
-            if (tasks[at].Status.Error.Length == 0)
+        foreach (var task in group)
+            if (task.Status.Error.Length == 0)
                 return false;
-        _waiting.Add(group.Key, wakes);
+        _waiting.Add(key, wakes);
         return true;
     }
 
     /// <summary>Equal tasks together; who matters most comes first, then who waits longest.</summary>
     /// <param name="tasks">those of a service together; brought into the order of revisions and slots</param>
-    private static List<TaskGroup> GroupsOf(ServiceTask[] tasks, StateSnapshot state)
+    private static List<TaskGroup> GroupsOf(ServiceTask[] tasks, StateSnapshot state, Func<Range, bool> skip)
     {
         // A growing list would leave large arrays behind, which only a full collection frees.
         var services = 0;
@@ -133,6 +136,8 @@ public sealed class Scheduler
             for (int from = start, to; from < end; from = to)
             {
                 to = EndOf(tasks, from, static (a, b) => a.ServiceId == b.ServiceId && a.Revision == b.Revision);
+                if (skip(from..to))
+                    continue;
                 var first = tasks[from];
                 var request = new SchedulingRequest(first.ServiceId, first.Revision, state.SpecOf(first), state);
                 // An update's new task gets what its old task frees, before others of the same priority.
