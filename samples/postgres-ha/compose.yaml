@@ -2,13 +2,12 @@ services:
   db:
     image: ${COMPOSE_PROJECT_NAME}_patroni
     build: .
-    command: [with-passwords, patroni, /patroni.yaml]
+    command: [start-patroni]
     init: true
     hostname: "db-{{.Task.Slot}}"
     environment:
       PATRONI_NAME: "db-{{.Task.Slot}}"
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: "db-{{.Task.Slot}}:5432"
-      PATRONI_RESTAPI_CONNECT_ADDRESS: "db-{{.Task.Slot}}:8008"
     networks: [default, election]
     secrets: [app, superuser, replication, patroni]
     configs:
