@@ -43,6 +43,6 @@ internal sealed class VolumeMoveBenchmark
         string PathOn(int host) => $"{lab.Directory}/{host}/data/volumes/data/_data";
 
         async Task RunAsync(int host, string script) =>
-            (await Programs.RunAsync(lab.RunIn(host)[0], [.. lab.RunIn(host).Skip(1), "sh", "-ec", script])).Succeeded();
+            (await lab.RunAsync(host, "sh", "-ec", script)).Succeeded();
     }
 }

@@ -32,8 +32,7 @@ internal sealed record HostReading(string Name, double Value, double Tolerance)
 
         async Task<double> RunAsync(string script)
         {
-            var prefix = cluster.Lab.RunIn(host);
-            var result = await Programs.RunAsync(prefix[0], [.. prefix.Skip(1), "sh", "-c", script]);
+            var result = await cluster.Lab.RunAsync(host, "sh", "-c", script);
             return double.Parse(result.Succeeded(), CultureInfo.InvariantCulture);
         }
     }
