@@ -33,29 +33,39 @@ internal sealed class Fleet : IAsyncDisposable
 
     public SimulatedNodes Nodes { get; }
 
-    public static async Task<Fleet> StartAsync(int nodes, CancellationToken ct)
+    /// <summary>The binary to compare with; null for none.</summary>
+    public static string? Baseline =>
+        Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { Length: > 0 } path ? path : null;
+
+    /// <param name="program">of the managers; null for the binary under test</param>
+    public static async Task<Fleet> StartAsync(int nodes, CancellationToken ct, string? program = null)
     {
         // No manager runs in this process: it would raise the log format beyond that of an older SWARMNET_BINARY.
         var managers = new List<DaemonProcess>();
         Process? guard = null;
         try
         {
+            var start = Stopwatch.GetTimestamp();
             while (managers.Count < Managers)
-                managers.Add(await DaemonProcess.StartAsync(
-                    new DaemonSetup { Hostname = $"m{managers.Count + 1}", MoreArguments = ["--ui-addr", "127.0.0.1:0"] }));
-            guard = Guard(managers);
+                managers.Add(await DaemonProcess.StartAsync(new DaemonSetup
+                {
+                    Program = program, Hostname = $"m{managers.Count + 1}", MoreArguments = ["--ui-addr", "127.0.0.1:0"],
+                }));
             var first = await managers[0].InitAsync(spec: []);
             var tokens = (await managers[0].Api.ReadAsync("/swarm"))["JoinTokens"]!;
+            var joined = await OfflineJoin.RunAsync(managers[0], first, nodes, ct);
+            guard = Guard(managers); // after the restart, which changes a process id
             foreach (var manager in managers.Skip(1))
                 (await manager.SwarmnetAsync("join", "--token", (string)tokens["Manager"]!, first)).Succeeded();
-            var joined = await SimulatedNodes.JoinAsync(first, (string)tokens["Worker"]!, nodes, ct);
             var leader = await LeaderAsync(managers[0]);
-            Say($"three managers; {nodes} nodes open their sessions");
+            Say($"{managers[0].Program}: {nodes} nodes open their sessions after {Stopwatch.GetElapsedTime(start).TotalSeconds:0} s");
+            var connected = await SimulatedNodes.ConnectAsync(joined, (string)leader["ManagerStatus"]!["Addr"]!, ct);
+            Say($"all nodes are ready after {Stopwatch.GetElapsedTime(start).TotalSeconds:0} s");
             return new Fleet(
                 managers,
                 guard,
                 managers.Single(daemon => daemon.Hostname == (string?)leader["Description"]!["Hostname"]),
-                await SimulatedNodes.ConnectAsync(joined, (string)leader["ManagerStatus"]!["Addr"]!, ct));
+                connected);
         }
         catch
         {

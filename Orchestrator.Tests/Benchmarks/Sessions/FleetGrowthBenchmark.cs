@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Benchmarks.Sessions;
 /// </summary>
 /// <remarks>
 /// <c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name another size. Out of time or memory it ends by itself,
-/// with the figures of what was reached.
+/// with the figures of what was reached. <see cref="Fleet.Baseline"/> runs second, and only for the first parts.
 /// </remarks>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class FleetGrowthBenchmark
@@ -19,30 +19,46 @@ internal sealed class FleetGrowthBenchmark
     /// <summary>Created and not run yet: clients wait while there are more.</summary>
     private const int MostWaiting = 50_000;
 
+    /// <summary>Up to 300,000 tasks at full size.</summary>
+    private const int BaselineParts = 2;
+
     private const double LeastFreeMegabytes = 1500;
 
     private static readonly ImmutableArray<double> Parts = [0.1, 0.3, 0.5, 0.75, 1];
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30); // joining the nodes takes 5
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan Stall = TimeSpan.FromSeconds(40);
 
     [Test]
     public async Task Beyond_the_record()
     {
+        var ours = new FleetFigures("fleet");
+        await RunAsync(program: null, Parts.Length, ours);
+        if (Fleet.Baseline is { } program)
+            await RunAsync(program, BaselineParts, new FleetFigures("fleet.baseline", ours));
+    }
+
+    /// <param name="parts">after which the run ends; until then its load is that of a whole run</param>
+    private static async Task RunAsync(string? program, int parts, FleetFigures figures)
+    {
         var (tasks, nodes) = (Fleet.Setting("SWARMNET_FLEET_TASKS", 1_000_000), Fleet.Setting("SWARMNET_FLEET_NODES", 6100));
         using var limit = new CancellationTokenSource(Limit);
-        await using var fleet = await Fleet.StartAsync(nodes, limit.Token);
+        await using var fleet = await Fleet.StartAsync(nodes, limit.Token, program);
         var readings = new List<FleetReading> { FleetReading.Of(fleet, Stopwatch.GetTimestamp()) };
-        var ended = await FillAsync(fleet, tasks, readings, limit.Token);
-        Report(readings, tasks);
+        var ended = await FillAsync(fleet, tasks, parts, readings, limit.Token);
+        ReportParts(readings, tasks, figures);
+        if (parts == Parts.Length)
+            ReportTotals(readings, figures);
         if (ended is not null)
             Assert.Fail($"{readings[^1].Tasks} of {tasks} tasks run: {ended}");
-        Assert.That(await fleet.RunningAsync(), Is.EqualTo(tasks), "running tasks, as the managers count them");
+        if (parts == Parts.Length)
+            Assert.That(await fleet.RunningAsync(), Is.EqualTo(tasks), "running tasks, as the managers count them");
     }
 
     /// <param name="readings">gets one for each part, and one for the end</param>
     /// <returns>what ended it before all tasks ran; null for nothing</returns>
-    private static async Task<string?> FillAsync(Fleet fleet, int tasks, List<FleetReading> readings, CancellationToken ct)
+    private static async Task<string?> FillAsync(
+        Fleet fleet, int tasks, int parts, List<FleetReading> readings, CancellationToken ct)
     {
         var start = Stopwatch.GetTimestamp();
         var (running, moved) = (0L, start);
@@ -65,7 +81,7 @@ internal sealed class FleetGrowthBenchmark
                 continue;
             readings.Add(FleetReading.Of(fleet, start));
             Fleet.Say($"{readings[^1]}");
-            if (ended is null && running < tasks)
+            if (ended is null && running < tasks && readings.Count <= parts)
                 continue;
             await stop.CancelAsync();
             await creating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -87,22 +103,28 @@ internal sealed class FleetGrowthBenchmark
         }
     }
 
-    /// <summary>All that was reached, and each part of it by itself.</summary>
-    private static void Report(List<FleetReading> readings, int tasks)
+    private static void ReportTotals(List<FleetReading> readings, FleetFigures figures)
     {
         var last = readings[^1];
-        Figures.Report("fleet.tasks", last.Tasks, "");
-        Figures.Report("fleet.tasks_per_s", last.Tasks / last.Seconds, "1/s");
+        figures.Report("tasks", last.Tasks, "");
+        figures.Report("tasks_per_s", last.Tasks / last.Seconds, "1/s");
+        figures.Report("leader_us_a_task", (last.LeaderSeconds - readings[0].LeaderSeconds) * 1e6 / last.Tasks, "us");
+        figures.Report("nodes_mb", last.Nodes, "MB");
+    }
+
+    /// <summary>The rate <c>up_to</c> covers one part, and <c>first</c> everything since the start.</summary>
+    private static void ReportParts(List<FleetReading> readings, int tasks, FleetFigures figures)
+    {
+        figures.Report("leader_mb.with_0", readings[0].Managers[0], "MB");
         for (var part = 1; part < readings.Count; part++)
         {
             var (before, reading) = (readings[part - 1], readings[part]);
             var upTo = $"{Math.Min(reading.Tasks, Parts[part - 1] * tasks):0}";
             var perSecond = (reading.Tasks - before.Tasks) / (reading.Seconds - before.Seconds);
-            Figures.Report($"fleet.tasks_per_s.up_to_{upTo}", perSecond, "1/s");
-            Figures.Report($"fleet.leader_mb.with_{upTo}", reading.Managers[0], "MB");
-            Figures.Report($"fleet.follower_mb.with_{upTo}", reading.Managers.Skip(1).Max(), "MB");
+            figures.Report($"tasks_per_s.up_to_{upTo}", perSecond, "1/s");
+            figures.Report($"tasks_per_s.first_{upTo}", reading.Tasks / reading.Seconds, "1/s");
+            figures.Report($"leader_mb.with_{upTo}", reading.Managers[0], "MB");
+            figures.Report($"follower_mb.with_{upTo}", reading.Managers.Skip(1).Max(), "MB");
         }
-        Figures.Report("fleet.leader_us_a_task", (last.LeaderSeconds - readings[0].LeaderSeconds) * 1e6 / last.Tasks, "us");
-        Figures.Report("fleet.nodes_mb", last.Nodes, "MB");
     }
 }

@@ -7,7 +7,9 @@ namespace Orchestrator.Tests.Benchmarks.Sessions;
 /// A cluster with the settings of a new one: what its leader does while little happens, how many changed statuses it writes,
 /// and whether any node loses its session while a large service is replaced.
 /// </summary>
-/// <remarks><c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name a smaller size.</remarks>
+/// <remarks>
+/// <c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name a smaller size. <see cref="Fleet.Baseline"/> runs second.
+/// </remarks>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class FleetSteadyBenchmark
 {
@@ -27,14 +29,22 @@ internal sealed class FleetSteadyBenchmark
     [Test]
     public async Task Steady_load_news_and_an_update()
     {
+        var ours = new FleetFigures("fleet");
+        await RunAsync(program: null, ours);
+        if (Fleet.Baseline is { } program)
+            await RunAsync(program, new FleetFigures("fleet.baseline", ours));
+    }
+
+    private static async Task RunAsync(string? program, FleetFigures figures)
+    {
         var tasks = Math.Min(Fleet.Setting("SWARMNET_FLEET_TASKS", 50_000), 50_000);
         var nodes = Math.Min(Fleet.Setting("SWARMNET_FLEET_NODES", 1000), 1000);
         using var limit = new CancellationTokenSource(Limit);
-        await using var fleet = await Fleet.StartAsync(nodes, limit.Token);
-        await fleet.WhileAllListenAsync(MeasureAsync(fleet, tasks, limit.Token));
+        await using var fleet = await Fleet.StartAsync(nodes, limit.Token, program);
+        await fleet.WhileAllListenAsync(MeasureAsync(fleet, tasks, figures, limit.Token));
     }
 
-    private static async Task MeasureAsync(Fleet fleet, int tasks, CancellationToken ct)
+    private static async Task MeasureAsync(Fleet fleet, int tasks, FleetFigures figures, CancellationToken ct)
     {
         var updated = await FillAsync(fleet, tasks, ct);
         Fleet.Say($"{tasks} tasks run");
@@ -43,19 +53,19 @@ internal sealed class FleetSteadyBenchmark
         var (before, samples) = (fleet.LeaderTime(), fleet.Nodes.Agents.Sum(agent => agent.Samples));
         var (seconds, _) = await TellAsync(fleet, QuietNewsPerSecond, Turn, ct);
         var share = (fleet.LeaderTime() - before).TotalSeconds / seconds;
-        Figures.Report("fleet.steady_leader_percent", 100 * share, "%");
+        figures.Report("steady_leader_percent", 100 * share, "%");
         Fleet.Say($"{(fleet.Nodes.Agents.Sum(agent => agent.Samples) - samples) / seconds:F0} task samples per second");
 
         await TellAsync(fleet, MostNewsPerSecond, Settle, ct);
         var news = await TellAsync(fleet, MostNewsPerSecond, Turn, ct);
-        Figures.Report("fleet.status_updates_per_s", news.Confirmed / news.Seconds, "1/s");
+        figures.Report("status_updates_per_s", news.Confirmed / news.Seconds, "1/s");
 
         var start = Stopwatch.GetTimestamp();
         (await fleet.Leader.Api.UpdateAsync(updated, spec =>
             spec["TaskTemplate"]!["ContainerSpec"]!["Env"] = new JsonArray("LOG_LEVEL=debug"))).Succeeded();
         await Eventually.Get("the end of the update", () => fleet.Leader.Api.ReadAsync($"/services/{updated}"),
             service => (string?)service["UpdateStatus"]?["State"] == "completed", Limit);
-        Figures.Report($"fleet.update_s.{tasks / 5}_tasks", Stopwatch.GetElapsedTime(start).TotalSeconds, "s");
+        figures.Report($"update_s.{tasks / 5}_tasks", Stopwatch.GetElapsedTime(start).TotalSeconds, "s");
         Assert.That(await fleet.RunningAsync(), Is.EqualTo(tasks), "running tasks after the update");
     }
 

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
-using Orchestrator.NodeAgent.Clustering;
 using Orchestrator.Tests.Benchmarks.Raft;
 
 namespace Orchestrator.Tests.Benchmarks.Sessions;
@@ -9,9 +8,9 @@ namespace Orchestrator.Tests.Benchmarks.Sessions;
 /// <summary>Nodes with a certificate and a session each at the manager that leads.</summary>
 internal sealed class SimulatedNodes : IAsyncDisposable
 {
-    private const int AtOnce = 8;
-    private const int RowsAtOnce = 500;
-    private const int JoinAttempts = 40;
+    public const int RowsAtOnce = 500;
+
+    private const int AtOnce = 16;
 
     private readonly List<SimulatedAgent> _agents = [];
 
@@ -32,42 +31,22 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     /// <summary>Each gets its row and its certificate; it counts as down until it has a session.</summary>
     public static async Task<ImmutableArray<SimulatedNode>> JoinAsync(RaftGroupHost group, int count, bool knowsNetworks)
     {
+        var joined = Rows(count, knowsNetworks);
+        foreach (var part in joined.Chunk(RowsAtOnce))
+            await group.ProposeAsync([.. part.Select(Change.Create)]);
+        return [.. joined.Select(node => new SimulatedNode(node.Description, group.Issue(node.Id, NodeRole.Worker)))];
+    }
+
+    public static Node[] Rows(int count, bool knowsNetworks)
+    {
         var now = TimeProvider.System.GetUtcNow();
-        var joined = Enumerable.Range(0, count).Select(number => new Node
+        return Enumerable.Range(0, count).Select(number => new Node
         {
             Id = new NodeId(IdSource.Secure.Next()),
             Meta = ObjectMeta.New(now),
             Description = Describe(number, knowsNetworks),
             Status = new NodeStatus { State = NodeState.Down, Since = now },
         }).ToArray();
-        foreach (var part in joined.Chunk(RowsAtOnce))
-            await group.ProposeAsync([.. part.Select(Change.Create)]);
-        return [.. joined.Select(node => new SimulatedNode(node.Description, group.Issue(node.Id, NodeRole.Worker)))];
-    }
-
-    /// <summary>Joins them through the cluster port, as workers without networks.</summary>
-    public static async Task<ImmutableArray<SimulatedNode>> JoinAsync(string manager, string token, int count, CancellationToken ct)
-    {
-        Assert.That(JoinToken.TryParse(token, out var parsed, out var problem), problem);
-        var nodes = new List<SimulatedNode>();
-        foreach (var part in Enumerable.Range(0, count).Chunk(AtOnce))
-            nodes.AddRange(await Task.WhenAll(part.Select(number => JoinOneAsync(Describe(number, knowsNetworks: false)))));
-        return [.. nodes];
-
-        async Task<SimulatedNode> JoinOneAsync(NodeDescription description)
-        {
-            using var retry = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
-            for (var attempt = 1; ; attempt++)
-                try
-                {
-                    return new(description, await new JoinClient(TimeProvider.System)
-                        .JoinAsync(manager, parsed!, new JoiningHost(description.Hostname, Availability.Active), ct));
-                }
-                catch (JoinException) when (attempt < JoinAttempts)
-                {
-                    await retry.WaitForNextTickAsync(ct); // the leader limits the rate of joins
-                }
-        }
     }
 
     /// <summary>Completes when all are ready.</summary>
@@ -81,8 +60,12 @@ internal sealed class SimulatedNodes : IAsyncDisposable
         {
             // As agents do that have heard of the cluster's settings before.
             var ping = SilenceLimits.HeartbeatOf(Defaults.NewHeartbeatPeriod, joined.Length) / 2;
-            foreach (var part in joined.Chunk(AtOnce))
-                nodes._agents.AddRange(await Task.WhenAll(part.Select(node => ConnectAsync(node, address, ping, told, ct))));
+            await Parallel.ForEachAsync(joined, new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, async (node, _) =>
+            {
+                var agent = await ConnectAsync(node, address, ping, told, ct);
+                lock (nodes._agents)
+                    nodes._agents.Add(agent);
+            });
             nodes.Ended = Task.WhenAny(nodes._agents.Select(agent => agent.Ended));
             return nodes;
         }
