@@ -12,8 +12,11 @@ public interface IStateMachine
     /// <exception cref="InvalidDataException">the command cannot be read: the process must stop</exception>
     Applied Apply(ulong index, ReadOnlyMemory<byte> command);
 
+    /// <summary>Runs several calls of <see cref="Apply"/>. Watchers need not be woken before the last one.</summary>
+    void InBatch(Action apply) => apply();
+
     /// <summary>The whole state as of the last applied command. Returns at once.</summary>
-    /// <returns>writes that state; once, later, on any thread, while commands go on being applied</returns>
+    /// <returns>writes that state, the same bytes at every call, on any thread while commands are applied</returns>
     Action<IBufferWriter<byte>> CaptureSnapshot();
 
     /// <summary>Reads a state that <see cref="CaptureSnapshot"/> wrote. On any thread; changes nothing.</summary>
