@@ -31,6 +31,8 @@ internal sealed class EtcdGroup : IAsyncDisposable
     /// <summary>Whether the program is installed.</summary>
     public static bool IsInstalled => Programs.Find("etcd") is not null;
 
+    public IEnumerable<int> Pids => _members.Select(member => member.Id);
+
     public static async Task<EtcdGroup> StartAsync()
     {
         var group = new EtcdGroup();

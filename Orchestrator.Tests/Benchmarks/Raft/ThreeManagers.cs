@@ -1,0 +1,46 @@
+using System.Text.Json.Nodes;
+
+namespace Orchestrator.Tests.Benchmarks.Raft;
+
+/// <summary>Three daemons of the binary under test, with the defaults for heartbeat and election.</summary>
+internal sealed class ThreeManagers : IAsyncDisposable
+{
+    private readonly List<DaemonProcess> _managers = [];
+
+    public IReadOnlyList<DaemonProcess> All => _managers;
+
+    public async Task StartAsync()
+    {
+        for (var host = 1; host <= 3; host++)
+            _managers.Add(await DaemonProcess.StartAsync(new DaemonSetup { Hostname = $"m{host}" }));
+        var address = await _managers[0].InitAsync();
+        var token = (await _managers[0].SwarmnetAsync("join-token", "-q", "manager")).Succeeded();
+        foreach (var manager in _managers.Skip(1))
+            (await manager.SwarmnetAsync("join", "--token", token, address)).Succeeded();
+        await WaitCompleteAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var manager in _managers)
+            await manager.DisposeAsync();
+    }
+
+    /// <summary>All have a vote, and all see the others.</summary>
+    public async Task WaitCompleteAsync()
+    {
+        foreach (var manager in _managers)
+            await Eventually.Get("three managers with a vote", () => manager.Api.ReadAsync("/info"),
+                info => (int?)info["Swarm"]!["Quorum"]?["Voters"] == 3 && (int?)info["Swarm"]!["Quorum"]!["Reachable"] == 3
+                    && (int?)info["Swarm"]!["Managers"] == 3);
+    }
+
+    public async Task<DaemonProcess> LeaderAsync()
+    {
+        var nodes = await Eventually.Get("a leader", () => _managers[0].Api.ReadAsync("/nodes"), all => Leader(all) is not null);
+        return _managers[int.Parse(Leader(nodes)![1..], null) - 1];
+    }
+
+    private static string? Leader(JsonNode nodes) => (string?)nodes.AsArray()
+        .SingleOrDefault(node => (bool?)node!["ManagerStatus"]?["Leader"] == true)?["Description"]!["Hostname"];
+}
