@@ -5,7 +5,8 @@ namespace Orchestrator.Raft;
 /// <summary>What became of one client's commands, as far as it may still ask.</summary>
 internal sealed class ClientSession(UInt128 client)
 {
-    private readonly SortedDictionary<ulong, Applied> _results = [];
+    private readonly Dictionary<ulong, Applied> _results = [];
+    private readonly PriorityQueue<ulong, ulong> _sequences = new();
 
     public UInt128 Client { get; } = client;
 
@@ -15,22 +16,24 @@ internal sealed class ClientSession(UInt128 client)
     /// <summary>Results below this sequence are forgotten.</summary>
     public ulong Floor { get; private set; } = 1;
 
-    public IEnumerable<KeyValuePair<ulong, Applied>> Results => _results;
+    public IEnumerable<KeyValuePair<ulong, Applied>> Results => _results.OrderBy(result => result.Key);
 
     public bool TryGet(ulong sequence, out Applied result) => _results.TryGetValue(sequence, out result);
 
     public void Add(ulong sequence, Applied result, int limit)
     {
+        if (!_results.ContainsKey(sequence))
+            _sequences.Enqueue(sequence, sequence);
         _results[sequence] = result;
         while (_results.Count > limit)
-            Forget(_results.First().Key + 1);
+            Forget(_sequences.Peek() + 1);
     }
 
     /// <summary>Drops all results below the sequence.</summary>
     public void Forget(ulong below)
     {
         Floor = Math.Max(Floor, below);
-        while (_results.Count > 0 && _results.First().Key < Floor)
-            _results.Remove(_results.First().Key);
+        while (_results.Count > 0 && _sequences.Peek() < Floor)
+            _results.Remove(_sequences.Dequeue());
     }
 }

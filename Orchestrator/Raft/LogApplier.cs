@@ -24,8 +24,11 @@ internal sealed class LogApplier(
             _snapshots.Want();
         if (ready.Committed.IsEmpty)
             return 0;
-        foreach (var entry in ready.Committed)
-            Apply(entry);
+        context.State.InBatch(() =>
+        {
+            foreach (var entry in ready.Committed)
+                Apply(entry);
+        });
         context.Core.Applied(Index);
         TakeSnapshotIfDue();
         return ready.Committed.Sum(entry => (long)entry.Payload.Length);

@@ -22,7 +22,8 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     public bool HasRoom => _all.Count == 0 || (_all.Count < options.MaxOutstanding
         && _bytes < options.MaxOutstandingBytes && _next - Lowest < ClientSessions.MaxResults);
 
-    private ulong Lowest => _all.Count == 0 ? _next : _all.First().Key;
+    /// <summary>The lowest outstanding sequence, or the next one if none is outstanding.</summary>
+    private ulong Lowest { get; set; } = 1;
 
     /// <summary>Gives it a sequence and hands it to the leader, or parks it until there is one.</summary>
     public void Take(Proposal proposal, RaftCore core, long now)
@@ -56,6 +57,8 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     /// <param name="leads">this member does: what it has taken is in its own log</param>
     public void Tick(long now, bool leads)
     {
+        if (IsEmpty)
+            return;
         foreach (var proposal in _all.Values.ToArray())
         {
             if (proposal.IsWithdrawn)
@@ -150,6 +153,8 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         if (!_all.Remove(sequence, out var proposal))
             return null;
         _bytes -= proposal.Command.Length;
+        while (Lowest < _next && !_all.ContainsKey(Lowest))
+            Lowest++;
         return proposal;
     }
 

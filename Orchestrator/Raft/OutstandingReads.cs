@@ -68,6 +68,8 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
     /// <summary>Time passed: doubts questions without answer, and gives up what waited for too long.</summary>
     public void Tick(long now)
     {
+        if (_waiting == 0)
+            return;
         foreach (var (ticket, question) in _asked.ToArray())
         {
             if (now - question.AskedAt <= options.LongestElectionTicks)

@@ -28,7 +28,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
         if (entry.Kind != EntryKind.Command)
             return null;
         AppliedCommand? applied = null;
-        Guarded($"entry {entry.Index} of the Raft log", () =>
+        Guarded(() => $"entry {entry.Index} of the Raft log", () =>
         {
             if (CommandEnvelope.IsEnvelope(entry.Payload.Span))
                 applied = Apply(entry, CommandEnvelope.Decode(entry.Payload));
@@ -37,6 +37,9 @@ internal sealed class ReplicatedState(IStateMachine machine)
         });
         return applied;
     }
+
+    /// <inheritdoc cref="IStateMachine.InBatch"/>
+    public void InBatch(Action apply) => machine.InBatch(apply);
 
     /// <inheritdoc cref="IStateMachine.CaptureSnapshot"/>
     public Action<IBufferWriter<byte>> CaptureSnapshot()
@@ -55,7 +58,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
     public Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot)
     {
         Action? put = null;
-        Guarded($"the snapshot at index {index}", () =>
+        Guarded(() => $"the snapshot at index {index}", () =>
         {
             var length = SessionsIn(snapshot.Span);
             var sessions = length is { } bytes
@@ -115,7 +118,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
         return length;
     }
 
-    private static void Guarded(string what, Action action)
+    private static void Guarded(Func<string> what, Action action)
     {
         try
         {
@@ -123,7 +126,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
         }
         catch (InvalidDataException e)
         {
-            throw new LogException(LogFailure.Unreadable, $"{what} is intact but cannot be applied: {e.Message}. "
+            throw new LogException(LogFailure.Unreadable, $"{what()} is intact but cannot be applied: {e.Message}. "
                 + "The manager stops rather than skip it; a newer version may have written it.", e);
         }
     }

@@ -15,6 +15,7 @@ public sealed class StateStore : IStateMachine
     private readonly Lock _gate = new();
     private volatile StateSnapshot _current = StateSnapshot.Empty;
     private TaskCompletionSource _changed = NewSignal();
+    private bool _isInBatch;
 
     public StateSnapshot Current => _current;
 
@@ -25,6 +26,22 @@ public sealed class StateStore : IStateMachine
             throw new InvalidDataException($"log entry {index} has format {transaction.Format}; this version supports "
                 + $"formats up to {Transaction.CurrentFormat}: start the version that wrote it, or a newer one");
         return Apply(index, transaction);
+    }
+
+    public void InBatch(Action apply)
+    {
+        var before = _current;
+        _isInBatch = true;
+        try
+        {
+            apply();
+        }
+        finally
+        {
+            _isInBatch = false;
+            if (!ReferenceEquals(before, _current))
+                WakeWatchers();
+        }
     }
 
     /// <summary>The state that the transaction would make of this one; nothing is stored.</summary>
@@ -148,11 +165,20 @@ public sealed class StateStore : IStateMachine
 
     private void Publish(StateSnapshot next, Action record)
     {
-        TaskCompletionSource signal;
         lock (_gate)
         {
             record();
             _current = next;
+        }
+        if (!_isInBatch)
+            WakeWatchers();
+    }
+
+    private void WakeWatchers()
+    {
+        TaskCompletionSource signal;
+        lock (_gate)
+        {
             signal = _changed;
             _changed = NewSignal();
         }

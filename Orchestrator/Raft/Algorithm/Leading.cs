@@ -73,7 +73,7 @@ internal sealed class Leading
     /// <summary>Sends what has come together since the last time.</summary>
     public void Send()
     {
-        if (_reads.HasWaiting && HasCommittedInTerm)
+        if (_reads.IsRoundDue && HasCommittedInTerm)
             _reads.Begin(++_round);
         _replication.SendAll(_round);
         ConfirmReads();

@@ -9,7 +9,8 @@ internal sealed class ReadRounds(RaftState state)
     private readonly List<ReadInRound> _waiting = [];
     private readonly Queue<ReadInRound> _asked = [];
 
-    public bool HasWaiting => _waiting.Count > 0;
+    /// <summary>One round runs at a time, and later reads share the next. Heartbeats repeat a lost round.</summary>
+    public bool IsRoundDue => _waiting.Count > 0 && !IsConfirming;
 
     public bool IsConfirming => _asked.Count > 0;
 
