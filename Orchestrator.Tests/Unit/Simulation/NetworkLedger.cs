@@ -30,7 +30,8 @@ internal static class NetworkLedger
         }
         claims.Sort(StringComparer.Ordinal);
         Assert.That(claims, Is.Unique, $"seed {seed}");
-        Assert.That(state.Claims.Keys.Where(claim => !claim.StartsWith("source/", StringComparison.Ordinal)), Is.EqualTo(claims), $"seed {seed}");
+        Assert.That(state.Claims.Keys.Where(claim => !claim.StartsWith("source/", StringComparison.Ordinal)
+            && !claim.StartsWith(FeatureIndex.Prefix, StringComparison.Ordinal)), Is.EqualTo(claims), $"seed {seed}");
     }
 
     /// <summary>All that are in use, IPv4 only.</summary>

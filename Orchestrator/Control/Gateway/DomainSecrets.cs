@@ -7,9 +7,10 @@ namespace Orchestrator.Control.Gateway;
 internal static class DomainSecrets
 {
     /// <summary>Includes the configs of <see cref="DomainPages"/>.</summary>
-    public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) => GatewayOptions.SecretsOf(spec)
-        .Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<TaskFile>()
-        .Concat(DomainPages.Of(state, spec));
+    public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec)
+        ? GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<TaskFile>()
+            .Concat(DomainPages.Of(state, spec))
+        : [];
 
     public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) => file switch
     {
@@ -19,10 +20,14 @@ internal static class DomainSecrets
     };
 
     /// <returns>why an htpasswd file that the old spec did not name cannot be used, or null</returns>
-    public static string? BasicAuthProblem(StateSnapshot state, ServiceSpec spec, ServiceSpec? old = null) =>
-        GatewayOptions.PasswordFilesOf(spec.Labels)
-            .Except(GatewayOptions.PasswordFilesOf(old?.Labels ?? StringMap.Empty))
-            .Select(name => FileProblem(state, spec, name)).FirstOrDefault(problem => problem is not null);
+    public static string? BasicAuthProblem(StateSnapshot state, ServiceSpec spec, ServiceSpec? old = null)
+    {
+        foreach (var name in GatewayOptions.PasswordFilesOf(spec.Labels))
+            if (!GatewayOptions.PasswordFilesOf(old?.Labels ?? StringMap.Empty).Contains(name)
+                && FileProblem(state, spec, name) is { } problem)
+                return problem;
+        return null;
+    }
 
     private static string? FileProblem(StateSnapshot state, ServiceSpec spec, string name)
     {

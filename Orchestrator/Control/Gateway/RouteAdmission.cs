@@ -18,8 +18,7 @@ internal static class RouteAdmission
     {
         var (spec, old) = (wanted.Spec, state.Unscoped.Service(wanted.Id));
         if ((GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
-            ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec) ?? DomainPages.Problem(state, spec, old?.Spec)
-            ?? AuthServers.Refusal(state, wanted, old)) is { } problem)
+            ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec) ?? DomainProblem(state, wanted, old)) is { } problem)
             return new(problem);
         var gateway = GatewayPorts.PlacementOf(state);
         if (GatewayOptions.Domains.IsSet(spec) && !RouteIndex.HasRoutes(state)
@@ -52,6 +51,11 @@ internal static class RouteAdmission
         return $"the gateway needs port {GatewayPorts.CollisionOf(other, gateway)}, but {owner} publishes it: remove "
             + "the published port first, or choose another port";
     }
+
+    private static string? DomainProblem(StateSnapshot state, Service wanted, Service? old) =>
+        GatewayOptions.Domains.IsSet(wanted.Spec)
+            ? DomainPages.Problem(state, wanted.Spec, old?.Spec) ?? AuthServers.Refusal(state, wanted, old)
+            : null;
 
     private static string? OwnPortProblem(StateSnapshot state, ServiceSpec spec)
     {

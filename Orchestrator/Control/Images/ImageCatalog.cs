@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
@@ -18,6 +19,9 @@ internal sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 internal static class ImageCatalog
 {
     private const string OlderNode = "the node runs an older version of swarmnet";
+
+    /// <summary>By node table: every service write needs the result, which reads the labels of all nodes.</summary>
+    private static readonly ConditionalWeakTable<object, StrongBox<bool>> AnyCopy = [];
 
     public static IEnumerable<ImageCopy> Copies(StateSnapshot state) =>
         state.Nodes.Values.Where(node => !node.Status.HasLeft).SelectMany(CopiesOn);
@@ -51,7 +55,7 @@ internal static class ImageCatalog
     /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
-        if (!Copies(state).Any())
+        if (!HasCopies(state))
             return spec;
         var pinned = spec.Template.MapContainers(Pinned);
         return pinned.AllImages().SequenceEqual(spec.Template.AllImages()) ? spec : spec with { Template = pinned };
@@ -110,7 +114,7 @@ internal static class ImageCatalog
 
     /// <summary>The pushed images that tasks wait for.</summary>
     public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
-        state.Revisions.Values.Where(UsesPushedImage).Select(revision => revision.ServiceId).Distinct()
+        FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
             .SelectMany(service => state.TasksOf(service).Values)
             .Where(task => task.Status.State is >= TaskState.Assigned and <= TaskState.Preparing
                 && task.Desired <= TaskState.Complete && task.NodeId is not null)
@@ -120,9 +124,6 @@ internal static class ImageCatalog
             .Distinct()
             .Where(need => PushedReference.IsPushed(need.Image) && state.Node(need.Node) is { IsReady: true } node
                 && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
-
-    public static bool UsesPushedImage(ServiceRevision revision) =>
-        revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image));
 
     public static bool NeedsCollection(Node node)
     {
@@ -165,4 +166,7 @@ internal static class ImageCatalog
             ? $"the node's disk is full: {full}"
             : null;
     }
+
+    private static bool HasCopies(StateSnapshot state) =>
+        AnyCopy.GetOrAdd(state.Nodes, static (_, snapshot) => new(Copies(snapshot).Any()), state).Value;
 }

@@ -45,13 +45,15 @@ internal static class NetworkPolicies
 
     /// <summary>The services whose policy may differ between two states although they did not change.</summary>
     public static IEnumerable<string> AffectedCallees(StateSnapshot before, StateSnapshot after) =>
+        FeatureIndex.WithAllowList(after).Any() && CallersDiffer(before, after)
+            ? FeatureIndex.WithAllowList(after).Select(service => service.Key)
+            : [];
+
+    private static bool CallersDiffer(StateSnapshot before, StateSnapshot after) =>
         before.ByService.Count != after.ByService.Count
         || MapDifference.Between(before.Services, after.Services).Any(change => change.Before is not { } old
             || change.After is not { } next || old.Spec.Name != next.Spec.Name
-            || ServiceOptions.NetworkFrom.TextIn(old.Spec) != ServiceOptions.NetworkFrom.TextIn(next.Spec))
-            ? after.Services.Values.Where(service => NetworkPolicyOptions.AllowFrom.IsSet(service.Spec))
-                .Select(service => service.Key)
-            : [];
+            || ServiceOptions.NetworkFrom.TextIn(old.Spec) != ServiceOptions.NetworkFrom.TextIn(next.Spec));
 
     /// <returns>the newest revision of each such service</returns>
     private static ImmutableArray<ServiceRevision> Named(StateSnapshot state, string space, string name)

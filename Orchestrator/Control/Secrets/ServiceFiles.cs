@@ -41,6 +41,8 @@ public static class ServiceFiles
     private static string? ProblemOf<T>(
         string kind, ImmutableArray<FileReference> named, SortedMap<T> table) where T : TaskFile
     {
+        if (named.IsEmpty)
+            return null;
         string[] missing =
         [
             .. named.Zip(Found(named, table)).Where(pair => pair.First.Name != pair.Second?.Name)

@@ -224,9 +224,15 @@ internal static class Revisions
             || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions }));
 
     /// <summary>What the spec names must be there when it is stored.</summary>
-    private static IEnumerable<Change> NamedBy(StateSnapshot state, ServiceSpec spec) => spec.Template.Networks
-        .Select(one => state.Network(NetworkId.From(one.Network))).OfType<SwarmNetwork>().Select(Change.Require)
-        .Concat(ServiceFiles.Of(state, spec).Select(Change.Require));
+    private static IEnumerable<Change> NamedBy(StateSnapshot state, ServiceSpec spec)
+    {
+        foreach (var attachment in spec.Template.Networks)
+            if (state.Network(NetworkId.From(attachment.Network)) is { } network)
+                yield return Change.Require(network);
+        if (spec.Template.NamesFiles())
+            foreach (var file in ServiceFiles.Of(state, spec))
+                yield return Change.Require(file);
+    }
 
     /// <summary>The newest credentials, which may have replaced expired ones, else those before: each is shown to its
     /// own registry only.</summary>

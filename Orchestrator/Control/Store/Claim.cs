@@ -75,7 +75,7 @@ public static class Claim
         User user => user.Credentials.Select(credential => Credential(credential.Digest)),
         Node { Number: not 0 } node => [Node(node.Number)],
         Service service => OfService(service),
-        ServiceRevision revision => OfSources(revision.Spec, revision.Key),
+        ServiceRevision revision => OfRevision(revision),
         ServiceTask { Addresses.IsEmpty: false } task when TaskTable.HoldsNode(task) => OfAddresses(task.Addresses),
         AttachedContainer container => OfAddresses([container.Address]),
         ServiceNameRecord { Address: { } address } => OfAddresses([address]),
@@ -97,8 +97,18 @@ public static class Claim
             yield return OnPrimaries(address.Network) + service.Key;
         foreach (var port in service.IngressPorts)
             yield return Port(port);
-        foreach (var claim in OfSources(service.Spec, service.Key).Concat(RouteIndex.ClaimsOf(service)))
+        foreach (var claim in OfSources(service.Spec, service.Key))
             yield return claim;
+        foreach (var claim in RouteIndex.ClaimsOf(service))
+            yield return claim;
+        foreach (var claim in FeatureIndex.ClaimsOf(service))
+            yield return claim;
+    }
+
+    private static string[] OfRevision(ServiceRevision revision)
+    {
+        var sources = OfSources(revision.Spec, revision.Key);
+        return FeatureIndex.ClaimOf(revision) is { } feature ? [.. sources, feature] : sources;
     }
 
     private static string[] OfSources(ServiceSpec spec, string owner) =>

@@ -47,11 +47,16 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
 
     public static IEnumerable<string> ClaimsOf(Service service)
     {
+        if (service.Spec.Endpoint is not null)
+            foreach (var claim in GatewayPorts.ClaimsOf(service))
+                yield return claim;
+        if (!GatewayOptions.Domains.IsSet(service.Spec))
+            yield break;
         foreach (var route in GatewayOptions.RoutesOf(service.Spec))
             yield return OnRoute(route.Host, route.Path) + service.Key;
         foreach (var name in GatewayOptions.SecretsOf(service.Spec))
             yield return OnSecret(service.Namespace, name) + service.Key;
-        foreach (var claim in GatewayPorts.ClaimsOf(service).Concat(RouteClaims.Of(service)))
+        foreach (var claim in RouteClaims.Of(service))
             yield return claim;
     }
 

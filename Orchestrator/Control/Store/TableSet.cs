@@ -12,9 +12,21 @@ public sealed class TableSet
     }
 
     /// <summary>The change without the keys of other tables.</summary>
-    public StateChange Filter(StateChange change) => change.Keys is { } keys && !keys.All(Contains)
-        ? change with { Keys = keys.Where(Contains).ToImmutableArray() }
-        : change;
+    public StateChange Filter(StateChange change)
+    {
+        if (change.Keys is not { } keys)
+            return change;
+        var count = 0;
+        foreach (var key in keys)
+            count += Contains(key) ? 1 : 0;
+        if (count == keys.Length)
+            return change;
+        var kept = ImmutableArray.CreateBuilder<ChangedKey>(count);
+        foreach (var key in keys)
+            if (Contains(key))
+                kept.Add(key);
+        return change with { Keys = kept.MoveToImmutable() };
+    }
 
     public bool IsAffectedBy(StateChange change) => change.Keys is not { } keys || keys.Any(Contains);
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Usage;
 
@@ -19,8 +18,7 @@ public static class UsagePeriods
 
     private static readonly double[] Steps = [2, 3, 5, 10, 15, 30, 60, 120];
 
-    public static bool HasAutoscaling(StateSnapshot state) =>
-        state.Services.Values.Any(service => AutoscaleOptions.Policy.IsSet(service.Spec));
+    public static bool HasAutoscaling(StateSnapshot state) => FeatureIndex.Autoscaled(state).Any();
 
     /// <param name="current">zero if there is none yet</param>
     public static TimeSpan Next(TimeSpan current, int nodes, int tasks, bool hasAutoscaling)

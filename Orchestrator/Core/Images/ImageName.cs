@@ -82,7 +82,7 @@ public sealed record ImageName
         var (name, tag) = hasTag ? (tagged[..colon], tagged[(colon + 1)..]) : (tagged, "");
         var (registry, path) = Locate(name);
         if (!IsPath(path) || (hasTag && !IsTag(tag)) || (at >= 0 && !IsDigest(digest)) || IsDigest(tagged)
-            || !IsRegistry(registry))
+            || (registry != DockerHub && !IsRegistry(registry)))
             return false;
         image = new ImageName { Name = name, Registry = registry, Path = path, Tag = tag, Digest = digest };
         return true;

@@ -49,6 +49,8 @@ public sealed class RegistryCredentials
     /// <returns>null: the header is not what it should be</returns>
     public static RegistryCredentials? Read(string header)
     {
+        if (header.Length == 0)
+            return null; // the parser would throw, which is slow
         var text = header.Replace('-', '+').Replace('_', '/').TrimEnd('=');
         var json = new byte[text.Length];
         if (!Convert.TryFromBase64String(text + new string('=', (4 - (text.Length % 4)) % 4), json, out var length))

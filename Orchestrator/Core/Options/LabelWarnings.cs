@@ -24,6 +24,8 @@ public static class LabelWarnings
 
     public static IEnumerable<string> Of(ServiceSpec spec)
     {
+        if (!HasCandidates(spec.Labels) && !spec.Template.AnyContainer(one => HasCandidates(one.Labels)))
+            return [];
         var ofService = Candidates(spec.Labels).Where(label => !ServiceLabels.Contains(label))
             .Select(label => Warning("service", label, ServiceLabels));
         // Compose files often give the service and its containers the same labels; the option then applies.
@@ -43,6 +45,9 @@ public static class LabelWarnings
 
     public static IEnumerable<string> Of(ClusterSpec spec) => Candidates(spec.Labels).Except(ClusterLabels)
         .Select(label => Warning("cluster", label, ClusterLabels)).Take(MaxWarnings);
+
+    private static bool HasCandidates(ImmutableSortedDictionary<string, string> labels) =>
+        !labels.IsEmpty && Candidates(labels).Any();
 
     private static IEnumerable<string> Candidates(ImmutableSortedDictionary<string, string> labels) =>
         labels.Keys.Where(label => label.StartsWith(LabelNames.Prefix, StringComparison.OrdinalIgnoreCase)

@@ -12,6 +12,8 @@ public static class OptionRules
     /// <returns>the first error, or null if all options are valid</returns>
     public static string? Validate(ServiceSpec spec)
     {
+        if (!HasOption(spec.Labels) && !HasOption(spec.Template.Container.Labels))
+            return null;
         foreach (var option in ServiceOptions.All)
         {
             if (option.Validate(option.TextIn(spec)) is { } error)
@@ -64,4 +66,7 @@ public static class OptionRules
                     return option.Label;
         return null;
     }
+
+    private static bool HasOption(ImmutableSortedDictionary<string, string> labels) =>
+        !labels.IsEmpty && labels.Keys.Any(label => ServiceOptions.Find(label) is not null);
 }

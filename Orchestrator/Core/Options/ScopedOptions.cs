@@ -63,9 +63,13 @@ public static class ScopedOptions
             .Any(path => LabelsAt(spec, host, path).ContainsKey(option.Label));
 
     /// <summary>The service's own value, which may be the default, and then those for single routes.</summary>
-    internal static IEnumerable<T> ValuesOf<T>(IReadOnlyDictionary<string, string> labels, ServiceOption<T> option) =>
-        RouteOptions.Scoped.Read(labels).Where(item => item.Option == option && item.Text is not null)
-            .Select(item => Parse(option, item.Text!)).Prepend(option.Read(labels));
+    internal static IEnumerable<T> ValuesOf<T>(IReadOnlyDictionary<string, string> labels, ServiceOption<T> option)
+    {
+        yield return option.Read(labels);
+        foreach (var item in RouteOptions.Scoped.Read(labels))
+            if (item.Option == option && item.Text is not null)
+                yield return Parse(option, item.Text);
+    }
 
     /// <summary>Replaces every valid value of the option.</summary>
     internal static ImmutableSortedDictionary<string, string> Rewrite<T>(

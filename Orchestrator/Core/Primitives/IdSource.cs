@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Numerics;
 using System.Security.Cryptography;
 
 namespace Orchestrator.Core.Primitives;
@@ -10,6 +9,7 @@ public sealed class IdSource(Action<Span<byte>> fill)
 {
     public const int Length = 25;
     private const int RandomBytes = 17;
+    private const ulong TenDigits = 3_656_158_440_062_976; // 36 to the power of 10
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 
     /// <summary>Ids from the operating system's random source.</summary>
@@ -39,12 +39,20 @@ public sealed class IdSource(Action<Span<byte>> fill)
     /// </summary>
     public static string ToBase36(ReadOnlySpan<byte> bytes, int length)
     {
-        var number = new BigInteger(bytes, isUnsigned: true, isBigEndian: true);
+        var number = bytes.ToArray();
         var text = new char[length];
-        for (var i = length - 1; i >= 0; i--)
+        for (var end = length; end > 0;)
         {
-            number = BigInteger.DivRem(number, 36, out var digit);
-            text[i] = Digits[(int)digit];
+            // Each long division yields ten digits.
+            var rest = 0UL;
+            foreach (ref var part in number.AsSpan())
+            {
+                rest = (rest << 8) | part;
+                part = (byte)(rest / TenDigits);
+                rest %= TenDigits;
+            }
+            for (var i = 0; i < 10 && end > 0; i++, rest /= 36)
+                text[--end] = Digits[(int)(rest % 36)];
         }
         return new string(text);
     }

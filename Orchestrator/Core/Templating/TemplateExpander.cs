@@ -29,6 +29,8 @@ public static class TemplateExpander
     /// <summary>What is wrong with the first bad template of the spec, and where; null when all are good.</summary>
     public static string? Validate(ContainerSpec spec)
     {
+        if (!ContainerTemplates.MayHaveAny(spec))
+            return null;
         try
         {
             ContainerTemplates.Map(spec, text =>

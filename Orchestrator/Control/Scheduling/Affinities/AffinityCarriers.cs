@@ -38,8 +38,7 @@ public static class AffinityCarriers
 
     /// <summary>Constraints that classic Swarm's labels and environment entries carry.</summary>
     public static ImmutableArray<string> ConstraintsOf(ServiceSpec spec) =>
-        HasLabel(spec, ClassicConstraints) || HasEntry(spec, ConstraintEntry) || HasLabel(spec, ClassicWhitelists)
-            || HasEntry(spec, WhitelistEntry)
+        HasConstraints(spec)
             ?
             [
                 .. OfLabels(spec, ClassicConstraints), .. OfEntries(spec, ConstraintEntry),
@@ -61,6 +60,10 @@ public static class AffinityCarriers
             ? text // no whitelist: refused as what it says
             : $"node=={soft}/^({string.Join('|', names.Split('|').Select(Regex.Escape))})$/";
     }
+
+    internal static bool HasConstraints(ServiceSpec spec) =>
+        HasLabel(spec, ClassicConstraints) || HasEntry(spec, ConstraintEntry) || HasLabel(spec, ClassicWhitelists)
+        || HasEntry(spec, WhitelistEntry);
 
     internal static bool HasAffinities(ServiceSpec spec) =>
         ServiceOptions.Affinities.IsSet(spec) || HasLabel(spec, ClassicAffinities) || HasEntry(spec, AffinityEntry);

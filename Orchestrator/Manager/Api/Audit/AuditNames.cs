@@ -9,6 +9,9 @@ internal static class AuditNames
     /// <summary>More would exceed the length of an entry's target.</summary>
     private const int MaxObjects = 100;
 
+    private static readonly Dictionary<string, Table[]> TablesByKind = StoredKinds.All.ToDictionary(
+        kind => kind.Name.Replace(' ', '-'), kind => new[] { kind.Table }, StringComparer.OrdinalIgnoreCase);
+
     /// <summary>
     /// The changed objects of the permission's kind, with their changes to permissions. Objects that merely follow,
     /// such as the services of a rotated secret, are left out.
@@ -17,9 +20,16 @@ internal static class AuditNames
     public static string? OfChanges(Permission permission, StateSnapshot state, ImmutableArray<Change> changes)
     {
         var tables = TablesOf(permission);
-        var names = changes.Where(change => change.Kind != ChangeKind.Require && tables.Contains(change.Table))
-            .Select(change => Describe(state, change)).Where(text => text.Length > 0).Distinct().Take(MaxObjects)
-            .Order(StringComparer.Ordinal).ToList();
+        List<string> names = [];
+        foreach (var change in changes)
+        {
+            if (change.Kind == ChangeKind.Require || !tables.Contains(change.Table) || names.Count == MaxObjects)
+                continue;
+            var text = Describe(state, change);
+            if (text.Length > 0 && !names.Contains(text))
+                names.Add(text);
+        }
+        names.Sort(StringComparer.Ordinal);
         return names.Count > 0 ? string.Join(", ", names) : null;
     }
 
@@ -48,16 +58,13 @@ internal static class AuditNames
         "container" => [Table.Standalones],
         "event-webhook" => [Table.Hooks],
         "placement" => [Table.Tasks],
-        _ =>
-        [
-            .. StoredKinds.All
-                .Where(kind => kind.Name.Replace(' ', '-').Equals(permission.Kind, StringComparison.OrdinalIgnoreCase))
-                .Select(kind => kind.Table),
-        ],
+        _ => TablesByKind.GetValueOrDefault(permission.Kind, []),
     };
 
     private static string Describe(StateSnapshot state, Change change)
     {
+        if (change.Value is Service service) // the most frequent change has no policy
+            return NameIn(state, service)!;
         var old = StoredKinds.Of(change.Table).Find(state, change.Key);
         var (before, after) = (PolicyOf(old), PolicyOf(change.Value ?? old));
         string?[] words =

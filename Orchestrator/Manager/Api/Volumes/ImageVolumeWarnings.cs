@@ -21,6 +21,10 @@ internal static class ImageVolumeWarnings
         if (context.Manager is not { } manager || manager.Store.Current.Service(id) is not { Spec: var spec } service
             || Dependencies.Of(spec).Any(source => source.Volumes))
             return [];
+        // The registry is only queried for a digest.
+        if (!spec.Template.AnyContainer(
+            container => ImageName.IsFixed(container.Image) || EnginesFor(context, manager, container.Image).Any()))
+            return [];
         using var timeout = new CancellationTokenSource(Limit, context.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         var changed = ContainersOf(spec).Where(container => previous is null || !ContainersOf(previous).Any(

@@ -111,8 +111,12 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         return false;
     }
 
-    private bool ChangesDemand(StateSnapshot state) =>
-        DemandKinds.SelectMany(kind => kind.ChangedKeys(_state, state)).Any(key => ChangesDemand(key, state));
+    private bool ChangesDemand(StateSnapshot state)
+    {
+        var hasRoutes = RouteIndex.HasRoutes(_state) || RouteIndex.HasRoutes(state);
+        return DemandKinds.Where(kind => hasRoutes || kind.Table != Table.Services)
+            .SelectMany(kind => kind.ChangedKeys(_state, state)).Any(key => ChangesDemand(key, state));
+    }
 
     private bool ChangesDemand(ChangedKey key, StateSnapshot state)
     {

@@ -64,7 +64,7 @@ internal sealed partial class ImageLoop(
         StartDue(jobs, wanted, ct);
         if (jobs.Count > 0)
             return new(ScanInterval);
-        var inputs = state.Revisions.Values.Any(ImageCatalog.UsesPushedImage) ? InputsWithPushedImages : Inputs;
+        var inputs = FeatureIndex.WithPushedImage(state).Any() ? InputsWithPushedImages : Inputs;
         return new(OnChange: inputs.IsAffectedBy);
     }
 

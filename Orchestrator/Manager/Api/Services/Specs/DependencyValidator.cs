@@ -42,9 +42,13 @@ internal static class DependencyValidator
                         ErrorCodes.DependencyCycle) { ConflictsWith = path };
     }
 
-    private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec) =>
-        Dependencies.Of(spec).Select(dependency => (dependency.Service, "share resources with"))
-            .Concat(ServiceOptions.DependsOn.Of(spec).Select(after => (after.Service, "wait for")));
+    private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec)
+    {
+        foreach (var dependency in Dependencies.Of(spec))
+            yield return (dependency.Service, "share resources with");
+        foreach (var after in ServiceOptions.DependsOn.Of(spec))
+            yield return (after.Service, "wait for");
+    }
 
     /// <returns>names from that one to the service; null when it does not depend on it</returns>
     private static ImmutableArray<string>? PathTo(

@@ -123,6 +123,8 @@ internal static class SpecValidator
 
     private static void Affinities(ServiceSpec spec, HashSet<string> kept)
     {
+        if (!AffinityCarriers.HasAffinities(spec) && !AffinityCarriers.HasConstraints(spec))
+            return;
         if (AffinityCarriers.Malformed(spec).FirstOrDefault() is { } label)
             throw ApiException.Bad($"label {label}: expected a JSON array of strings, such as [\"service==cache\"]");
         var (affinities, constraints) = (AffinityCarriers.AffinitiesOf(spec), AffinityCarriers.ConstraintsOf(spec));

@@ -24,8 +24,10 @@ internal static class SpecWarnings
     /// <param name="state">before the spec is stored</param>
     public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
     {
-        var warnings = OfClassicSwarm.Where(old => Carries(spec, old.Entry, old.Label))
-            .Select(old => $"the classic Swarm setting '{old.Entry}' has no effect; {old.Instead}").ToList();
+        List<string> warnings = [];
+        foreach (var (entry, label, instead) in OfClassicSwarm)
+            if (Carries(spec, entry, label))
+                warnings.Add($"the classic Swarm setting '{entry}' has no effect; {instead}");
         warnings.AddRange(LabelWarnings.Of(spec));
         if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
             warnings.Add($"{ServiceOptions.BalanceBySource.Label}=source has no effect; with endpoint mode dnsrr the "
@@ -33,17 +35,18 @@ internal static class SpecWarnings
         if (CanaryOptions.HasAnalysis(spec) && CanaryOptions.Analysis.Of(spec) < HttpOptions.Timeout.Of(spec))
             warnings.Add($"{CanaryOptions.Analysis.Flag} is shorter than {HttpOptions.Timeout.Flag}, so a canary may "
                 + "be promoted before its hanging requests fail: lengthen the analysis, or shorten the timeout");
-        warnings.AddRange(spec.Template.AllMounts()
-            .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
-            .Select(mount => $"mount {mount.Target}: the engine will reject this mount, because the target is not an "
-                + "absolute path"));
-        warnings.AddRange((spec.Template.Placement?.Spread ?? [])
-            .Where(key => NodeAttribute.FindPrefixed(key.Trim()) is null)
-            .Select(key => $"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
-                + $"label of the node, write node.labels.{key}"));
-        warnings.AddRange(spec.Template.PodContainers().Where(member => member.Container.StopGracePeriod is not null)
-            .Select(member => $"container {member.Name}: the stop grace period has no effect; all containers stop "
-                + "within that of the main container"));
+        foreach (var mount in spec.Template.AllMounts())
+            if (!mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
+                warnings.Add($"mount {mount.Target}: the engine will reject this mount, because the target is not an "
+                    + "absolute path");
+        foreach (var key in spec.Template.Placement?.Spread ?? [])
+            if (NodeAttribute.FindPrefixed(key.Trim()) is null)
+                warnings.Add($"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
+                    + $"label of the node, write node.labels.{key}");
+        foreach (var member in spec.Template.PodContainers())
+            if (member.Container.StopGracePeriod is not null)
+                warnings.Add($"container {member.Name}: the stop grace period has no effect; all containers stop "
+                    + "within that of the main container");
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
         warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
         warnings.AddRange(ActivationSupport.Warnings(spec, state));
@@ -63,7 +66,8 @@ internal static class SpecWarnings
 
     private static IEnumerable<string> OfHostAccess(ServiceSpec spec, StateSnapshot state)
     {
-        var words = NodeAllowances.Format(SecurityFilters.RequiredAbilities(spec, HostRestrictions.None));
+        var abilities = SecurityFilters.RequiredAbilities(spec, HostRestrictions.None);
+        var words = abilities == AgentAbilities.None ? "" : NodeAllowances.Format(abilities);
         if (words.Length == 0)
             yield break;
         var required = NodeAllowances.Parse(words);

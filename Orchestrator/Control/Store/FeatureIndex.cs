@@ -1,0 +1,49 @@
+using Orchestrator.Control.Traffic;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>Finds the users of a feature, so that its loop need not scan all services after each change.</summary>
+internal static class FeatureIndex
+{
+    /// <summary>Of all claims of this index. Each ends in its owner's key, and so never conflicts.</summary>
+    public const string Prefix = "feature/";
+
+    private const string AllowList = Prefix + "allow-list/";
+    private const string Autoscaling = Prefix + "autoscaling/";
+    private const string Canary = Prefix + "canary/";
+    private const string Pushed = Prefix + "pushed-image/";
+
+    public static IEnumerable<Service> WithAllowList(StateSnapshot state) => Find(state, state.Services, AllowList);
+
+    public static IEnumerable<Service> Autoscaled(StateSnapshot state) => Find(state, state.Services, Autoscaling);
+
+    public static IEnumerable<Service> InCanaryStage(StateSnapshot state) => Find(state, state.Services, Canary);
+
+    public static IEnumerable<ServiceRevision> WithPushedImage(StateSnapshot state) =>
+        Find(state, state.Revisions, Pushed);
+
+    public static IEnumerable<string> ClaimsOf(Service service)
+    {
+        if (NetworkPolicyOptions.AllowFrom.IsSet(service.Spec))
+            yield return AllowList + service.Key;
+        if (AutoscaleOptions.Policy.IsSet(service.Spec))
+            yield return Autoscaling + service.Key;
+        if (CanarySplit.IsCanaryStage(service))
+            yield return Canary + service.Key;
+    }
+
+    public static string? ClaimOf(ServiceRevision revision) =>
+        revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image))
+            ? Pushed + revision.Key
+            : null;
+
+    private static IEnumerable<T> Find<T>(StateSnapshot state, SortedMap<T> table, string prefix)
+    {
+        foreach (var (_, key) in state.Claims.StartingWith(prefix))
+            if (table.TryGetValue(key, out var owner)) // a namespace's view lacks those of other namespaces
+                yield return owner;
+    }
+}
