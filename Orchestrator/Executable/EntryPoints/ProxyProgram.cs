@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Executable.DaemonHost;
 using Orchestrator.NodeAgent.Gateway.Proxy;
 using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 using Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
@@ -66,11 +67,13 @@ internal static class ProxyProgram
         List<Task> loops = [control.RunAsync(server.Respond, time, ended.Token)];
         if (log is not null)
             loops.Add(log.RunAsync());
+        var idleMemory = IdleMemory.RunAsync(time, ended.Token);
         await Task.WhenAny([terminated.Task, .. loops]);
         await ListenerHandover.PrepareAsync(listeners.Select(listener => listener.Socket), time);
         await server.DrainAsync();
         await ended.CancelAsync();
         log?.Complete();
+        await idleMemory.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(loops);
     }
 

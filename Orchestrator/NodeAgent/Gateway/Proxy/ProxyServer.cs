@@ -53,6 +53,8 @@ internal sealed class ProxyServer : IAsyncDisposable
                 address => listeners.Single(listener => address.Equals(listener.Socket.LocalEndPoint)).Socket;
             transport.Backlog = 4096;
             transport.MaxReadBufferSize = BufferBytes;
+            // Saves a system call for each read, and costs an idle connection 4 KiB.
+            transport.WaitForDataBeforeAllocatingBuffer = false;
         });
         builder.Services.AddHttpForwarder();
         _services = builder.Build();

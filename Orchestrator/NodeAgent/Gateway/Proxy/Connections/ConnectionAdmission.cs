@@ -104,6 +104,8 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
     private async Task<bool> TryReadPreambleAsync(
         ConnectionContext connection, ClientConnection client, bool isBalancer)
     {
+        if (client.Kind == ListenerKind.Https && !isBalancer)
+            return true;
         var input = connection.Transport.Input;
         var closing = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
 
