@@ -31,6 +31,9 @@ public sealed record AgentContext(
 
     public AccessLogReader? AccessLog { get; init; }
 
+    /// <summary>The transport for a stream id; null unless the manager in this process awaits the stream.</summary>
+    public Func<string, Stream?> ConnectLocally { get; init; } = _ => null;
+
     /// <summary>Null outside of the daemon.</summary>
     internal PluginHost? PluginHost { get; init; }
 

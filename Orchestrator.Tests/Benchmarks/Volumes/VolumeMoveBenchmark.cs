@@ -26,8 +26,10 @@ internal sealed class VolumeMoveBenchmark
             /usr/sbin/sshd -f /dev/null -h {keys}/key -o AuthorizedKeysFile={keys}/key.pub -o StrictModes=no
             """);
 
+        // The cipher of the cluster's TLS. The default of ssh is slower on processors with AES instructions.
+        var ssh = $"ssh -F none -c aes256-gcm@openssh.com -i {keys}/key -o UserKnownHostsFile={keys}/known";
         var clock = Stopwatch.StartNew();
-        await RunAsync(source, $"rsync -aHAXS -e 'ssh -F none -i {keys}/key -o UserKnownHostsFile={keys}/known' "
+        await RunAsync(source, $"rsync -aHAXS -e '{ssh}' "
             + $"{PathOn(source)}/ {lab.Address(target)}:{lab.Directory}/copy; sync -f {lab.Directory}");
         var rsync = clock.Elapsed.TotalSeconds;
 

@@ -11,9 +11,9 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Streams;
 
-/// <summary>Both ends of a stream over real TLS. The test delivers the invitations and supplies the handlers.</summary>
-[CancelAfter(120_000)]
-internal sealed class NodeStreamTests
+/// <summary>Both ends of a stream over real TLS or in memory. The test supplies invitations and handlers.</summary>
+[TestFixture(false), TestFixture(true), CancelAfter(120_000)]
+internal sealed class NodeStreamTests(bool isLocal)
 {
     private const int MaxStreams = 6;
     private const int MiB = 1024 * 1024;
@@ -37,6 +37,7 @@ internal sealed class NodeStreamTests
         var agent = new AgentContext(options, null!, new LiveIdentity(_node), TimeProvider.System)
         {
             Loggers = NullLoggerFactory.Instance, Network = null!,
+            ConnectLocally = id => isLocal ? _manager.Streams!.TryConnectLocally(id, _node.NodeId, default) : null,
         };
         _server = new StreamServer(agent, _ => _handler);
         _stop = new CancellationTokenSource();
@@ -241,6 +242,7 @@ internal sealed class NodeStreamTests
         using var dialer = new StreamDialer(ClusterConnector.ForNode(new LiveIdentity(other), TimeProvider.System));
         var refusal = await FailureOfAsync(dialer.DialAsync(InvitationOf(await invited.Task), ct));
         Assert.That((refusal as HttpRequestException)?.StatusCode, Is.EqualTo(HttpStatusCode.NotFound));
+        Assert.That(_manager.Streams!.TryConnectLocally(await invited.Task, other.NodeId, ct), Is.Null);
         Deliver(await invited.Task);
         await (await opening).DisposeAsync();
     }

@@ -63,9 +63,12 @@ public sealed class ClusterConnector
     /// <param name="ping">a manager that is silent this long is asked for a sign of life, and has as long to give
     /// it; the handler takes no less than a second</param>
     /// <param name="connectLimit">null = <see cref="ConnectTimeout"/></param>
-    internal HttpClient CreateStreamingClient(string address, TimeSpan ping, TimeSpan? connectLimit = null)
+    /// <param name="windowBytes">initial flow control window of each response</param>
+    internal HttpClient CreateStreamingClient(
+        string address, TimeSpan ping, TimeSpan? connectLimit = null, int windowBytes = ushort.MaxValue)
     {
         var handler = CreateHandler(connectLimit);
+        handler.InitialHttp2StreamWindowSize = windowBytes;
         handler.KeepAlivePingDelay = ping < MinPing ? MinPing : ping;
         handler.KeepAlivePingTimeout = handler.KeepAlivePingDelay;
         handler.KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests;

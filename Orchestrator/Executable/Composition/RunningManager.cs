@@ -25,6 +25,7 @@ internal sealed class RunningManager : IAsyncDisposable
     private readonly StreamInviter _inviter;
     private readonly StreamBroker _streams;
     private readonly UsageRelay _usageRelay;
+    private readonly CancellationTokenSource _stopping = new();
     private ManagerReplica? _role;
 
     private RunningManager(ClusterServer server, string address, LiveIdentity identity, HostContext context)
@@ -110,6 +111,9 @@ internal sealed class RunningManager : IAsyncDisposable
         }
     }
 
+    /// <inheritdoc cref="StreamBroker.TryConnectLocally"/>
+    public Stream? TryConnectLocally(string id, NodeId node) => _streams.TryConnectLocally(id, node, _stopping.Token);
+
     /// <summary>So that whoever has made a cluster finds its first node ready; not for long.</summary>
     public async Task UntilReadyAsync(NodeId node, CancellationToken ct)
     {
@@ -129,6 +133,7 @@ internal sealed class RunningManager : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await _stopping.CancelAsync();
         await _server.DisposeAsync();
         _inviter.Dispose();
         _usageRelay.Dispose();

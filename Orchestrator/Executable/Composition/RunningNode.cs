@@ -118,6 +118,7 @@ internal sealed class RunningNode : IAsyncDisposable
             Audit = context.Audit,
             PluginHost = context.PluginHost,
             Traffic = traffic,
+            ConnectLocally = id => membership?.Manager?.TryConnectLocally(id, node.Identity.Current.NodeId),
             AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
         });

@@ -56,6 +56,25 @@ internal sealed class StreamBroker(
     public bool TryAccept(string id, NodeId node, NodeStream stream) =>
         _pending.TryGetValue(id, out var pending) && pending.Node == node && pending.Connected.TrySetResult(stream);
 
+    /// <summary>Connects the agent in this process, whose data needs neither TLS nor HTTP/2.</summary>
+    /// <param name="stopping">resets the stream when this manager stops</param>
+    /// <returns>the agent's transport; null unless the stream is awaited here</returns>
+    public Stream? TryConnectLocally(string id, NodeId node, CancellationToken stopping)
+    {
+        var transport = new LocalTransport();
+        var stream = new NodeStream(transport, stopping);
+        if (!TryAccept(id, node, stream))
+            return null;
+        _ = CloseAsync();
+        return transport.Peer;
+
+        async Task CloseAsync()
+        {
+            await using (transport)
+                await stream.Disposed.WaitAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     private async Task<NodeStream> InviteAsync(string id, PendingStream pending, CancellationToken ct)
     {
         Task connected = pending.Connected.Task;

@@ -11,6 +11,9 @@ internal sealed class StreamDialer(ClusterConnector connector) : IDisposable
 {
     private const string Protocol = "swarmnet-stream";
 
+    /// <summary>The default of 64 KiB hardly grows on a fast network, and costs a window update per frame.</summary>
+    private const int WindowBytes = 1024 * 1024;
+
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
@@ -29,7 +32,8 @@ internal sealed class StreamDialer(ClusterConnector connector) : IDisposable
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Headers = { Protocol = Protocol },
         };
-        var client = TakeIdle(invitation.Manager) ?? connector.CreateStreamingClient(invitation.Manager, PingInterval);
+        var client = TakeIdle(invitation.Manager)
+            ?? connector.CreateStreamingClient(invitation.Manager, PingInterval, windowBytes: WindowBytes);
         HttpResponseMessage? response = null;
         try
         {

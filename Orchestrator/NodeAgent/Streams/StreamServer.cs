@@ -80,7 +80,9 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
     {
         using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        using var connection = await dialer.DialAsync(invitation, handshake.Token);
+        using var connection = agent.ConnectLocally(invitation.StreamId) is { } local
+            ? new StreamDialer.Connection(local, _ => local.Dispose())
+            : await dialer.DialAsync(invitation, handshake.Token);
         await using var stream = new NodeStream(connection.Transport);
         var handler = await ReadRequestAsync(stream, handshake.Token);
         var error = isOverLimit ? $"the limit of {agent.Options.MaxStreams} open streams is reached"

@@ -92,12 +92,12 @@ internal sealed class TransferRelay : IAsyncDisposable
     {
         for (var isDone = false; !isDone;)
         {
-            var frame = await FrameStream.ReadFrameAsync<VolumeTransferFrame>(
-                from.Stream, VolumeTransferFrame.MaxBytes, _life.Token) ?? throw new EndOfStreamException();
+            var frame = await from.Frames.ReadAsync(_life.Token);
             Change(status => status with { ActiveAt = _clock.GetUtcNow() });
             isDone = frame.Kind is not (VolumeFrameKind.Data or VolumeFrameKind.Progress);
             if (frame.Kind == VolumeFrameKind.Data)
-                await WriteAsync(to, frame);
+                await GuardAsync(
+                    to.End, () => to.Stream.WriteAsync(from.Frames.TakeEncodedData(), _life.Token).AsTask());
             else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
                 report(frame);
             else
@@ -139,5 +139,8 @@ internal sealed class TransferRelay : IAsyncDisposable
             _status = change(_status);
     }
 
-    private sealed record Peer(TransferEnd End, NodeStream Stream);
+    private sealed record Peer(TransferEnd End, NodeStream Stream)
+    {
+        public TransferFrameReader Frames { get; } = new(Stream);
+    }
 }

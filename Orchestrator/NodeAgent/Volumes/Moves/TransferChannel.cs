@@ -1,13 +1,18 @@
+using Orchestrator.Core.Primitives.Tunnels;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
 /// <summary>
 /// The frames of a volume transfer, with the data frames as a byte stream. It blocks, and so is used only by the
-/// transfer's own thread, which blocks in file system calls anyway.
+/// transfer's own thread, which blocks in file system calls anyway. One batch of frames is written while that thread
+/// fills the next.
 /// </summary>
-internal sealed class TransferChannel(Stream stream, TimeProvider clock, CancellationToken ct) : Stream
+internal sealed class TransferChannel(Stream stream, TimeProvider clock, CancellationToken ct) : ForwardStream
 {
+    /// <summary>Fits in one chunk of a <see cref="NodeStream"/>.</summary>
+    private const int BatchBytes = 4 * VolumeTransferFrame.MaxDataBytes;
+
     /// <summary>Longer than any limit of the manager, which normally ends a stalled transfer.</summary>
     private static readonly TimeSpan StallLimit = TimeSpan.FromHours(2);
 
@@ -17,23 +22,13 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     private static readonly TimeSpan KeepAliveLimit = TimeSpan.FromMinutes(30);
 
     private readonly byte[] _unsent = new byte[VolumeTransferFrame.MaxDataBytes];
+    private readonly TransferFrameReader _frames = new(stream);
+    private FrameBatch _batch = new();
+    private FrameBatch _batchInFlight = new();
+    private Task _writing = Task.CompletedTask;
     private int _unsentLength;
     private ReadOnlyMemory<byte> _unread;
     private long _reportedAt;
-
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public BinaryReader Reader => field ??= new(this);
 
@@ -41,6 +36,15 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
 
     /// <summary>Overtakes data that was not flushed.</summary>
     public void Send(VolumeTransferFrame frame) => Wait(SendAsync(frame));
+
+    /// <inheritdoc cref="Send"/>
+    public async Task SendAsync(VolumeTransferFrame frame)
+    {
+        _batch.Add(frame);
+        await _writing;
+        BeginWrite();
+        await _writing;
+    }
 
     /// <summary>Shows the manager that the step has not stalled. Throws if the attempt has ended.</summary>
     public void ReportProgress(long bytes)
@@ -68,19 +72,12 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
         }
     }
 
-    public VolumeTransferFrame Receive() => Wait(FrameStream.ReadFrameAsync<VolumeTransferFrame>(
-        stream, VolumeTransferFrame.MaxBytes, ct).AsTask()) ?? throw new EndOfStreamException();
+    public VolumeTransferFrame Receive() => Wait(_frames.ReadAsync(ct));
 
     public T Wait<T>(Task<T> task)
     {
-        try
-        {
-            return task.WaitAsync(StallLimit, clock, ct).GetAwaiter().GetResult();
-        }
-        catch (TimeoutException e)
-        {
-            throw new OperationCanceledException("the volume transfer has stalled", e);
-        }
+        Wait((Task)task);
+        return task.GetAwaiter().GetResult();
     }
 
     public override int Read(Span<byte> buffer)
@@ -103,37 +100,61 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
             buffer[..count].CopyTo(_unsent.AsSpan(_unsentLength));
             buffer = buffer[count..];
             if ((_unsentLength += count) == _unsent.Length)
-                Flush();
+                EndDataFrame();
+            if (_batch.Length < BatchBytes)
+                continue;
+            Wait(_writing);
+            BeginWrite();
         }
     }
 
     public override void Flush()
     {
-        var length = _unsentLength;
-        _unsentLength = 0;
-        if (length > 0)
-            Send(new VolumeTransferFrame { Data = _unsent.AsMemory(0, length) });
+        EndDataFrame();
+        Wait(_writing);
+        BeginWrite();
+        Wait(_writing);
     }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    private async Task<bool> KeepAliveAsync(PeriodicTimer timer)
+    private async Task KeepAliveAsync(PeriodicTimer timer)
     {
         var start = clock.GetTimestamp();
         while (await timer.WaitForNextTickAsync(ct) && clock.GetElapsedTime(start) < KeepAliveLimit)
             await SendAsync(new() { Kind = VolumeFrameKind.Progress });
-        return true;
     }
 
-    private async Task<bool> SendAsync(VolumeTransferFrame frame)
+    private void EndDataFrame()
     {
-        await FrameStream.WriteFrameAsync(stream, frame, ct);
-        return true;
+        if (_unsentLength > 0)
+            _batch.Add(new VolumeTransferFrame { Data = _unsent.AsMemory(0, _unsentLength) });
+        _unsentLength = 0;
+    }
+
+    /// <summary>The previous write must have ended.</summary>
+    private void BeginWrite()
+    {
+        (_batch, _batchInFlight) = (_batchInFlight, _batch);
+        _batch.Clear(keptBytes: int.MaxValue);
+        _writing = stream.WriteAsync(_batchInFlight.Written, ct).AsTask();
+    }
+
+    private void Wait(Task task)
+    {
+        if (!task.IsCompleted)
+        {
+            task = task.WaitAsync(StallLimit, clock, ct);
+            // A task's own wait spins and yields first, which costs whole time slices on a busy host.
+            using var ended = new ManualResetEventSlim(initialState: false, spinCount: 0);
+            task.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(ended.Set);
+            ended.Wait(CancellationToken.None);
+        }
+        try
+        {
+            task.GetAwaiter().GetResult();
+        }
+        catch (TimeoutException e)
+        {
+            throw new OperationCanceledException("the volume transfer has stalled", e);
+        }
     }
 }

@@ -61,13 +61,13 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
             e is IOException or InvalidDataException or UnauthorizedAccessException or RuntimeException)
         {
             // After a reset this write fails too, or is never read.
-            await FrameStream.WriteFrameAsync(stream, new VolumeTransferFrame
+            await channel.SendAsync(new VolumeTransferFrame
             {
                 Kind = e is RuntimeException { Failure: not RuntimeFailure.Rejected }
                     ? VolumeFrameKind.Interrupted
                     : VolumeFrameKind.Failed,
                 Error = e.Message[..Math.Min(e.Message.Length, MaxErrorLength)],
-            }, ct);
+            });
         }
     }
 

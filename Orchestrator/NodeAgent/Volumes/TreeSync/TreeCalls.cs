@@ -14,6 +14,7 @@ internal static class TreeCalls
     private const int SeekData = 3;
     private const int SeekHole = 4;
     private const int PunchAndKeepSize = 3;
+    private const uint WriteWithoutWaiting = 2;
     private const uint WriteAndWait = 7;
 
     public static SafeFileHandle OpenRoot(string path) =>
@@ -85,6 +86,10 @@ internal static class TreeCalls
     /// <summary>Makes all pages clean, which write-protects their mappings.</summary>
     public static void WriteBack(SafeFileHandle file) =>
         Check(LibC.sync_file_range(Number(file), 0, 0, WriteAndWait), "write back");
+
+    /// <summary>Only a hint: <see cref="FlushFileSystem"/> waits for the data, and reports errors.</summary>
+    public static void BeginWriteBack(SafeFileHandle file) =>
+        _ = LibC.sync_file_range(Number(file), 0, 0, WriteWithoutWaiting);
 
     /// <param name="readable">opened before the first write, because only later write errors are reported</param>
     public static void FlushFileSystem(SafeFileHandle readable) =>

@@ -10,6 +10,9 @@ namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 /// end the pass</param>
 internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Action<int> progress)
 {
+    /// <summary>The disk works during the transfer, in steps of this size within a large file.</summary>
+    private const int WriteBackBytes = 8 << 20;
+
     private readonly byte[] _buffer = new byte[TreeWire.BlockBytes];
     private readonly List<string> _path = [];
 
@@ -91,6 +94,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         using var file = Open(parent, name, TreeStatus.RegularFile);
         GrantAccess(file);
         using var content = TreeCalls.OpenForWriting(file);
+        var dirtyBytes = 0;
         while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
         {
             var block = _buffer.AsSpan(0, input.ReadCount(_buffer.Length));
@@ -110,9 +114,18 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
                 block.Clear();
             progress(block.Length);
             RandomAccess.Write(content, block, offset);
+            if ((dirtyBytes += block.Length) < WriteBackBytes)
+                continue;
+            TreeCalls.BeginWriteBack(content);
+            dirtyBytes = 0;
         }
-        RandomAccess.SetLength(content, input.ReadInt64());
+        var size = input.ReadInt64();
+        if (size != TreeCalls.StatusOf(file).Stamp.Size)
+            RandomAccess.SetLength(content, size);
         TreeMetadata.Apply(input, file, _buffer);
+        // Small files are left to the flush, which merges their writes.
+        if (dirtyBytes > TreeWire.BlockBytes)
+            TreeCalls.BeginWriteBack(content);
     }
 
     private void ApplySpecial(SafeFileHandle parent, string name)
