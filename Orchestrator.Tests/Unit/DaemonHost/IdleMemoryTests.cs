@@ -18,6 +18,11 @@ public sealed class IdleMemoryTests
     public void A_large_heap_is_collected_less_often(long heap, bool worthIt) =>
         Assert.That(IdleMemory.IsWorthIt(10 * Megabyte, 10 * Megabyte, collected: 0, heap * Megabyte), Is.EqualTo(worthIt));
 
+    [TestCase(10, true)]
+    [TestCase(500, false)]
+    public void Under_light_load_only_a_small_heap_is_collected(long heap, bool worthIt) =>
+        Assert.That(IdleMemory.IsWorthIt(100 * Megabyte, 115 * Megabyte, collected: 0, heap * Megabyte), Is.EqualTo(worthIt));
+
     [Test]
     public void Only_read_only_pages_that_equal_the_binary_are_unmapped()
     {

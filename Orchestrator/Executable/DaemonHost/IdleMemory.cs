@@ -1,35 +1,42 @@
+using Orchestrator.Core.Primitives.Linux;
+
 namespace Orchestrator.Executable.DaemonHost;
 
 /// <summary>
-/// Gives memory back after a rush. A process that allocates nothing never collects on its own, so a quiet daemon would
-/// keep what its busiest minute needed.
+/// Returns memory to the kernel while the process has little to do. The garbage collector sizes the heap for
+/// throughput and runs only on allocation, so a process would keep what its busiest minute needed.
 /// </summary>
 internal static class IdleMemory
 {
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
-    /// <summary>Bytes that a daemon with little to do allocates in a period.</summary>
-    private const long Quiet = 4 << 20;
+    /// <summary>Bytes per period below which a process is idle.</summary>
+    private const long IdleAllocation = 2 << 20;
 
-    /// <summary>Bytes allocated since the last time that make it worth a pause of some milliseconds.</summary>
-    private const long Rush = 24 << 20;
+    /// <summary>Bytes per period below which the load is light, such as a rolling update in a small cluster.</summary>
+    private const long LightAllocation = 32 << 20;
 
-    /// <summary>A small heap is collected sooner: the pause is short, and sampling allocates steadily.</summary>
-    private const long SmallRush = 3 << 20;
+    /// <summary>Up to this size, the pause of a collection is short enough for a process under light load.</summary>
+    private const long SmallHeap = 24 << 20;
+
+    /// <summary>Bounds of the bytes allocated between two collections.</summary>
+    private const long MinGarbage = 3 << 20, MaxGarbage = 24 << 20;
 
     public static async Task RunAsync(TimeProvider time, CancellationToken ct)
     {
         using var timer = new PeriodicTimer(Period, time);
-        var (before, heap) = (0L, 0L);
-        var collected = -Rush; // the startup counts as a rush
+        var before = 0L;
+        var collected = -MaxGarbage; // the startup maps much of the binary, whatever it allocates
         while (await timer.WaitForNextTickAsync(ct))
         {
             var now = GC.GetTotalAllocatedBytes();
-            if (IsWorthIt(before, now, collected, heap))
+            var last = GC.GetGCMemoryInfo();
+            if (IsWorthIt(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes))
             {
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+                _ = LibC.malloc_trim(0);
                 BinaryPages.Release();
-                (collected, heap) = (GC.GetTotalAllocatedBytes(), GC.GetTotalMemory(forceFullCollection: false));
+                collected = GC.GetTotalAllocatedBytes();
             }
             before = now;
         }
@@ -37,8 +44,9 @@ internal static class IdleMemory
 
     /// <param name="before">bytes allocated until the period began</param>
     /// <param name="now">bytes allocated until now</param>
-    /// <param name="collected">bytes allocated until memory was given back last</param>
-    /// <param name="heap">bytes that survived the last collection</param>
+    /// <param name="collected">bytes allocated until memory was last returned</param>
+    /// <param name="heap">bytes that survived the last collection of any generation</param>
     internal static bool IsWorthIt(long before, long now, long collected, long heap) =>
-        now - before < Quiet && now - collected > Math.Clamp(heap / 2, SmallRush, Rush);
+        now - before < (heap < SmallHeap ? LightAllocation : IdleAllocation)
+        && now - collected > Math.Clamp(heap / 2, MinGarbage, MaxGarbage);
 }

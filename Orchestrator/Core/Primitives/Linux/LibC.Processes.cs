@@ -41,6 +41,9 @@ internal static partial class LibC
     [LibraryImport("libc")]
     public static partial int madvise(nuint start, nuint length, int advice);
 
+    [LibraryImport("libc")]
+    public static partial int malloc_trim(nuint padding);
+
     [LibraryImport("libc", SetLastError = true)]
     public static partial int unshare(int kinds);
 
