@@ -30,6 +30,20 @@ public sealed class TickClockTests
     }
 
     [Test]
+    public void Fewer_wake_ups_lose_no_tick()
+    {
+        var time = new FakeTimeProvider();
+        var woken = 0;
+        using var clock = new TickClock(time, Tick, () => woken++);
+        clock.WakeEvery(10 * Tick);
+        time.Advance(10 * Tick);
+        Assert.That((clock.Take(20), woken), Is.EqualTo((10, 1)));
+        clock.WakeEvery(Tick);
+        time.Advance(Tick);
+        Assert.That((clock.Take(20), woken), Is.EqualTo((1, 2)));
+    }
+
+    [Test]
     public void Setting_the_host_s_clock_makes_no_tick()
     {
         var time = new FakeTimeProvider();

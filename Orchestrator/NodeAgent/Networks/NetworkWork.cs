@@ -61,6 +61,9 @@ internal sealed partial class NetworkWork : IDisposable
     private readonly ClientFlows _flows;
     private readonly HostUdpFlows _udpFlows;
     private readonly ExtraRoutes _extraRoutes;
+    private readonly NetlinkMonitor _routingChanges;
+    private readonly NetlinkMonitor _ruleChanges;
+    private readonly RepairSchedule _repairs = new();
 
     /// <summary>Chains of networks that are carried no more, on which interfaces may still be.</summary>
     private readonly HashSet<string> _former = [];
@@ -80,6 +83,9 @@ internal sealed partial class NetworkWork : IDisposable
 
     /// <summary>How often it had been when <see cref="KeepAsync"/> began that has seen to all last.</summary>
     private volatile int _kept;
+
+    /// <summary>The inputs of the last repair of the router's sets.</summary>
+    private (NetworkWishes? Wishes, string Links, string Resolvers) _repairedSets;
     private string _hostRules = "";
     private string _hostListing = "";
     private string _names = "";
@@ -103,6 +109,8 @@ internal sealed partial class NetworkWork : IDisposable
         _flows = new ClientFlows(programs, space.Path, settings.ResetDelay, TimeProvider.System);
         _udpFlows = new HostUdpFlows(programs, settings);
         _extraRoutes = new ExtraRoutes(programs, space.Path);
+        _routingChanges = NetlinkMonitor.ForRouting(settings.HostSpace);
+        _ruleChanges = NetlinkMonitor.ForNftables(settings.HostSpace);
         Connector = new Connector(programs, space.Path, Environment.ProcessId);
         Policies = new PolicyEnforcer(programs, space.Path, logger);
         Proxy = new ProxyKeeper(programs, settings, space.Path, TimeProvider.System, logger);
@@ -152,14 +160,17 @@ internal sealed partial class NetworkWork : IDisposable
     {
         try
         {
-            if (_state is null || look || !SameWays(_done?.View, wishes.View))
+            var repair = look && IsRepairDue();
+            if (_state is null || repair || !SameWays(_done?.View, wishes.View))
                 await StandAsync(wishes.View, ct);
             await Policies.FilterAsync(wishes, isUnknown: _state is null, ct);
             _local = _local.Next(wishes.Published);
             await RouteAsync(wishes, look, routed, ct);
-            await PublishAsync(wishes, look, ct);
+            await PublishAsync(wishes, look, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
             await _uplink.ReleaseAsync(ct);
+            if (repair)
+                _repairs.Complete(DrainNotifications());
             await Policies.ShapeAsync(wishes.View, Mtu, ct);
             if (look)
                 await EndFormerAsync(ct);
@@ -186,7 +197,7 @@ internal sealed partial class NetworkWork : IDisposable
     internal async Task<NetworkView?> KeepAsync(bool look, CancellationToken ct)
     {
         var router = _made;
-        if (_done is not { View: var view })
+        if (_done is not { View: var view } wishes)
             return null;
         await _extraRoutes.AddAsync(view.Networks.Values, ct);
         if (!look && IsKept)
@@ -195,8 +206,14 @@ internal sealed partial class NetworkWork : IDisposable
             return view;
         }
         await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(InnerPort(view), ct));
-        await Connector.MendAsync(ct);
-        await _programs.RunAsync(_router.Space, Nft, DnsServers.Elements(_settings.Resolvers), ct);
+        var resolvers = DnsServers.Elements(_settings.Resolvers);
+        var inputs = (wishes, string.Join(' ', _router.ReadLinkNames()), resolvers);
+        if (!IsKept || inputs != _repairedSets)
+        {
+            await Connector.MendAsync(ct);
+            await _programs.RunAsync(_router.Space, Nft, resolvers, ct);
+            _repairedSets = inputs;
+        }
         _kept = router;
         return view;
     }
@@ -231,7 +248,18 @@ internal sealed partial class NetworkWork : IDisposable
         _guard.Dispose();
         Connector.Dispose();
         Proxy.Dispose();
+        _routingChanges.Dispose();
+        _ruleChanges.Dispose();
     }
+
+    private bool IsRepairDue()
+    {
+        // HostForwarding waits for the engine during the boot, and nothing announces the end of that time.
+        var isBooting = Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.Look)).TotalMilliseconds;
+        return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsSettled();
+    }
+
+    private int? DrainNotifications() => _routingChanges.Drain() + _ruleChanges.Drain();
 
     /// <summary>The router is there, with the way to the others.</summary>
     private async Task StandAsync(NetworkView view, CancellationToken ct)
@@ -410,7 +438,7 @@ internal sealed partial class NetworkWork : IDisposable
             .OfType<IPAddress>(),
     ];
 
-    private async Task PublishAsync(NetworkWishes wishes, bool look, CancellationToken ct)
+    private async Task PublishAsync(NetworkWishes wishes, bool look, bool repair, CancellationToken ct)
     {
         var local = _local.Ports;
         var everywhere = wishes.View.Services.Values.SelectMany(service => service.Ports)
@@ -433,7 +461,7 @@ internal sealed partial class NetworkWork : IDisposable
             local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted,
             _uplink.Range4, _uplink.Range6,
             wishes.View.Tasks.Values.Any(task => task.Node == wishes.View.Self && task.Namespace.Length > 0));
-        if (rules == _hostRules && _hostListing.Length > 0 && (!look || await ListAsync(ct) == _hostListing))
+        if (rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListAsync(ct) == _hostListing))
             return;
         await _programs.RunAsync(_settings.HostSpace, Nft, rules, ct);
         if (_hostListing.Length > 0 && rules == _hostRules)

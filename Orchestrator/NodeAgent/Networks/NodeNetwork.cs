@@ -368,6 +368,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private async Task KeepAsync(CancellationToken ct)
     {
         var (failures, lookedAt) = (0, _time.GetTimestamp());
+        using var routingChanges = NetlinkMonitor.ForRouting(_settings.HostSpace);
+        DescribeRoutes();
         while (true)
         {
             await _keep.WaitAsync(failures == 0 ? HelperLook : Retry.Delay(failures, 0), ct);
@@ -376,8 +378,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 lookedAt = _time.GetTimestamp();
             try
             {
-                var routes = HostRoutes.Read(_settings.HostSpace);
-                Describe(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
+                if (routingChanges.Drain() != 0 || look)
+                    DescribeRoutes();
                 await KeepOnceAsync(look, ct);
                 failures = 0;
             }
@@ -388,6 +390,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 Refuse(e);
             }
         }
+    }
+
+    private void DescribeRoutes()
+    {
+        var routes = HostRoutes.Read(_settings.HostSpace);
+        Describe(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
     }
 
     private async Task KeepOnceAsync(bool look, CancellationToken ct)

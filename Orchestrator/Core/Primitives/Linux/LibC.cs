@@ -18,7 +18,7 @@ internal static partial class LibC
     public const int F_GETFD = 1, FD_CLOEXEC = 1;
     public const int F_SETSIG = 10, F_SETLEASE = 1024, F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2;
     public const uint RENAME_NOREPLACE = 1, RENAME_EXCHANGE = 2;
-    public const int AF_INET = 2, SOCK_DGRAM = 2;
+    public const int AF_INET = 2, SOCK_DGRAM = 2, MSG_DONTWAIT = 0x40;
     public const nuint SIOCSIFFLAGS = 0x8914, NS_GET_USERNS = 0xb701;
 
     /// <summary>Preserves the error of the preceding call.</summary>
@@ -39,6 +39,9 @@ internal static partial class LibC
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int pipe2(Span<int> ends, int flags);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial nint read(SafeFileHandle file, Span<byte> buffer, nint count);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial nint pwrite(SafeFileHandle file, ReadOnlySpan<byte> buffer, nint count, long offset);
@@ -72,6 +75,9 @@ internal static partial class LibC
 
     [LibraryImport("libc")]
     public static partial nint send(SafeSocketHandle socket, nint data, nint length, int flags);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial nint recv(SafeSocketHandle socket, Span<byte> buffer, nint length, int flags);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     public static partial uint if_nametoindex(string name);

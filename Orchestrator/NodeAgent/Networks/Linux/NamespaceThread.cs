@@ -72,6 +72,26 @@ internal static class NamespaceThread
         new SafeFileHandle(Open(space, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true),
         FileAccess.ReadWrite, bufferSize: 0);
 
+    /// <inheritdoc cref="OpenNetlink"/>
+    internal static SafeSocketHandle OpenNetlinkSocket(string space, int protocol) =>
+        new(Open(space, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true);
+
+    /// <summary>Reads a file of <c>/proc</c> whose content depends on the network namespace.</summary>
+    /// <returns>empty if the file or the namespace is missing</returns>
+    internal static string ReadText(string space, string path)
+    {
+        var text = "";
+        try
+        {
+            Run(space, () => text = File.ReadAllText(path));
+            return text;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)
+        {
+            return "";
+        }
+    }
+
     private static int Open(string space, int family, SocketType type, int protocol)
     {
         var (made, error) = (-1, 0);

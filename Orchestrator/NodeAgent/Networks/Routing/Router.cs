@@ -55,6 +55,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     internal string Space => space.Path;
 
+    /// <summary>Checks, without starting a program, what can break without a notification on the host.</summary>
+    internal bool IsIntact() => ReadLinkNames().Contains("vx0")
+        && NamespaceThread.ReadText(settings.HostSpace, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
+
+    internal IEnumerable<string> ReadLinkNames() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/dev")
+        .Split('\n').Where(line => line.Contains(':')).Select(line => line[..line.IndexOf(':')].Trim());
+
     /// <exception cref="NetworkException">another daemon has the host's networks</exception>
     internal async Task<RouterSight> SeeAsync(CancellationToken ct)
     {

@@ -25,9 +25,17 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Default ranges that the host keeps only for established connections.</summary>
     private readonly HashSet<UplinkRange> _draining = [];
 
+    private bool _hasFormerRange;
+
     internal UplinkRange Range4 { get; private set; } = UplinkRange.Default4;
 
     internal UplinkRange Range6 { get; private set; } = UplinkRange.Default6;
+
+    /// <summary>
+    /// Whether <see cref="ApplyAsync"/> has nothing to do unless routes change. Neither the end of a connection nor a
+    /// rule of iptables-legacy causes a notification.
+    /// </summary>
+    internal bool IsSettled() => !_hasFormerRange && !IsBlocked(Range4);
 
     /// <summary>Chooses and configures the ranges. Idempotent.</summary>
     /// <param name="assigned">the addresses that <c>sn0</c> has</param>
@@ -37,6 +45,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
         Range4 = await ChooseAsync(UplinkRange.Default4, assigned, ct);
         if (settings.HasIpv6)
             Range6 = await ChooseAsync(UplinkRange.Default6, assigned, ct);
+        _hasFormerRange = _draining.Count > 0;
         UplinkRange[] ranges = settings.HasIpv6 ? [Range4, Range6] : [Range4];
         await programs.RunAsync(settings.HostSpace, Ip, string.Concat(ranges.Select(HostCommands)), ct);
         await programs.RunAsync(router, Ip, string.Concat(ranges.Select(RouterCommands)), ct);

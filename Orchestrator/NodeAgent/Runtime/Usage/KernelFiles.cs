@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Usage;
 
@@ -19,16 +20,20 @@ internal sealed class KernelFiles(string root = "")
     public ReadOnlySpan<char> Read(string path)
     {
         var length = 0;
-        try
-        {
-            using var file = File.OpenHandle(root + path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
-            while (RandomAccess.Read(file, _bytes.AsSpan(length), length) is var count and > 0)
-                if ((length += count) == _bytes.Length)
-                    Array.Resize(ref _bytes, 2 * length);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
+        // File.OpenHandle would add four system calls, and an exception for each missing file.
+        using var file = LibC.open(root + path, LibC.O_RDONLY | LibC.O_CLOEXEC);
+        if (file.IsInvalid)
             return [];
+        while (true)
+        {
+            var count = (int)LibC.read(file, _bytes.AsSpan(length), _bytes.Length - length);
+            if (count < 0)
+                return [];
+            if (count == 0)
+                break;
+            length += count;
+            if (length == _bytes.Length)
+                Array.Resize(ref _bytes, 2 * length);
         }
         if (_text.Length < length)
             _text = new char[_bytes.Length];
