@@ -9,17 +9,10 @@ namespace Orchestrator.Tests.Benchmarks.DaemonHost;
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class FootprintBenchmark
 {
-    private const string PreferOfflineImage = "DOCKER_SERVICE_PREFER_OFFLINE_IMAGE";
     private static readonly int Services = BenchmarkSize.Of(30, smoke: 2);
     private static readonly int IdleSeconds = BenchmarkSize.Of(60, smoke: 2);
     private static readonly int Updates = BenchmarkSize.Of(12, smoke: 1);
     private static readonly int SecondsPerUpdate = BenchmarkSize.Of(15, smoke: 1);
-
-    [SetUp]
-    public void DisablePulls() => Environment.SetEnvironmentVariable(PreferOfflineImage, "1");
-
-    [TearDown]
-    public void EnablePulls() => Environment.SetEnvironmentVariable(PreferOfflineImage, null);
 
     /// <summary>One after the other, because two engines would share the pages of their binaries.</summary>
     [Test]

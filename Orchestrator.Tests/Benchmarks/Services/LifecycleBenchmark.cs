@@ -18,9 +18,6 @@ internal sealed class LifecycleBenchmark
     private static readonly int Replicas = BenchmarkSize.Of(30, smoke: 3);
     private static readonly int Rounds = BenchmarkSize.Of(3, smoke: 1);
 
-    /// <summary>Without it Swarm mode contacts the registry for each task, which times out in the lab.</summary>
-    private const string PreferOfflineImage = "DOCKER_SERVICE_PREFER_OFFLINE_IMAGE";
-
     private static readonly string[] Heartbeat = ["--dispatcher-heartbeat", "1s"];
 
     private LabCluster _cluster = null!;
@@ -28,16 +25,11 @@ internal sealed class LifecycleBenchmark
     private Lab Lab => _cluster.Lab;
 
     [OneTimeSetUp]
-    public async Task UpAsync()
-    {
-        Environment.SetEnvironmentVariable(PreferOfflineImage, "1"); // inherited by the engines
-        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, Hosts);
-    }
+    public async Task UpAsync() => _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, Hosts);
 
     [OneTimeTearDown]
     public async Task DownAsync()
     {
-        Environment.SetEnvironmentVariable(PreferOfflineImage, null);
         if (_cluster is not null)
             await _cluster.DisposeAsync();
     }
