@@ -29,6 +29,7 @@ internal sealed class NodeLoop
     private (Membership? Now, Membership? Before) _followed;
     private LeaderInTerm _leader;
     private long _now;
+    private bool _isFlushing;
 
     public NodeLoop(NodeLoopContext context)
     {
@@ -169,6 +170,9 @@ internal sealed class NodeLoop
 
     private void TakeProposals()
     {
+        // They cannot be applied before the next flush anyway, and waiting for it lets them share one append.
+        if (_isFlushing && _core.Role == RaftRole.Leader && _core.Membership.Voters() > 1)
+            return;
         while (_proposals.HasRoom && _context.Inbox.TryTake(out Proposal? proposal))
         {
             if (proposal.IsWithdrawn)
@@ -193,7 +197,10 @@ internal sealed class NodeLoop
             foreach (var message in ready.Messages)
                 _context.Transport.Send(message);
             if (ready.Flush is { } flush)
+            {
+                _isFlushing = true;
                 _disk.Save(flush, installed => Flushed(flush, installed));
+            }
             foreach (var refused in ready.Refused)
                 _proposals.Refuse(refused.Ticket, refused.Why);
             applied += _applier.Apply(ready);
@@ -231,6 +238,7 @@ internal sealed class NodeLoop
     {
         if (installed is not null)
             _applier.Install(installed);
+        _isFlushing = false;
         _core.Flushed(flush);
     }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Log;
 using Orchestrator.Tests.Support.Raft;
 
@@ -40,6 +41,32 @@ public sealed class GroupCommitTests
         var index = (await first).Index;
         Assert.That(indexes, Is.EqualTo(Enumerable.Range((int)index + 1, 500).Select(i => (ulong)i)));
         Assert.That(_disk.Flushes - before, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task Proposals_during_a_flush_share_one_append()
+    {
+        await using var group = await NodeGroup.StartAsync(3);
+        var leader = await group.LeaderAsync();
+        await group.ProposeAsync(leader, "the first makes the segment");
+        var (follower, appends) = (group.Followers(leader).First().Id, new List<int>());
+        group.Network.Copies = message =>
+        {
+            if (message is Message.Append { Entries.IsEmpty: false } append && message.To == follower)
+                appends.Add(append.Entries.Length);
+            return 1;
+        };
+        using var hold = new HeldFlush(group.Disks[leader.Id]);
+        List<Task> proposals = [leader.ProposeAsync("held")];
+        await hold.Reached;
+        for (var i = 0; i < 10; i++)
+        {
+            proposals.Add(leader.ProposeAsync($"{i}"));
+            await leader.TurnAsync();
+        }
+        hold.Release();
+        await Task.WhenAll(proposals).WaitAsync(Patience);
+        Assert.That(appends, Is.EqualTo(new[] { 1, 10 }));
     }
 
     [Test]

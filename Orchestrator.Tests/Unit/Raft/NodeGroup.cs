@@ -29,6 +29,8 @@ internal sealed class NodeGroup : IAsyncDisposable
 
     public MemoryNetwork Network { get; } = new();
 
+    public Dictionary<MemberId, FaultyDisk> Disks { get; } = [];
+
     public IReadOnlyList<GroupMember> Members => _members;
 
     public IEnumerable<MemberId> Ids => _members.Select(member => member.Id);
@@ -135,8 +137,12 @@ internal sealed class NodeGroup : IAsyncDisposable
             StopGrace = TimeSpan.FromSeconds(30),
         });
         var ids = new IdSource(_random.NextBytes);
+        var disk = Disks[self.Id] = new FaultyDisk();
         var member = new GroupMember(this, options, new NewMember(self.Id, first), machine =>
-            new RaftContext(machine, NullLogger.Instance, _time) { Transport = Network.For(self.Id), Ids = ids });
+            new RaftContext(machine, NullLogger.Instance, _time)
+            {
+                Transport = Network.For(self.Id), Ids = ids, Disk = disk,
+            });
         _members.Add(member);
         member.Start();
         return member;
