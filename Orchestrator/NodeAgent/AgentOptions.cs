@@ -47,6 +47,9 @@ public sealed record AgentOptions
     /// <summary><c>ip:port</c> of managers to try besides those that earlier sessions named.</summary>
     public ImmutableArray<string> Managers { get; init; } = [];
 
+    /// <summary><c>ip:port</c> of the manager in this process, if there is one.</summary>
+    public string? LocalManager { get; init; }
+
     /// <summary><c>ip:port</c> of managers to try as long as no session has named any.</summary>
     public ImmutableArray<string> HeardManagers { get; init; } = [];
 

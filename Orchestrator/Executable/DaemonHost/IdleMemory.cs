@@ -8,13 +8,16 @@ namespace Orchestrator.Executable.DaemonHost;
 /// </summary>
 internal static class IdleMemory
 {
+    /// <summary>Covers a rolling update in a small cluster.</summary>
+    public const long LightDaemonLoad = 32 << 20;
+
+    /// <summary>Lower, because a pause of the proxy or the DNS server delays applications' requests.</summary>
+    public const long LightTraffic = 4 << 20;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
     /// <summary>Bytes per period below which a process is idle.</summary>
     private const long IdleAllocation = 2 << 20;
-
-    /// <summary>Bytes per period below which the load is light, such as a rolling update in a small cluster.</summary>
-    private const long LightAllocation = 32 << 20;
 
     /// <summary>Up to this size, the pause of a collection is short enough for a process under light load.</summary>
     private const long SmallHeap = 24 << 20;
@@ -22,7 +25,8 @@ internal static class IdleMemory
     /// <summary>Bounds of the bytes allocated between two collections.</summary>
     private const long MinGarbage = 3 << 20, MaxGarbage = 24 << 20;
 
-    public static async Task RunAsync(TimeProvider time, CancellationToken ct)
+    /// <param name="lightLoad">bytes allocated per period below which a small heap is collected</param>
+    public static async Task RunAsync(TimeProvider time, long lightLoad, CancellationToken ct)
     {
         using var timer = new PeriodicTimer(Period, time);
         var before = 0L;
@@ -31,7 +35,7 @@ internal static class IdleMemory
         {
             var now = GC.GetTotalAllocatedBytes();
             var last = GC.GetGCMemoryInfo();
-            if (IsWorthIt(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes))
+            if (IsWorthIt(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes, lightLoad))
             {
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
                 _ = LibC.malloc_trim(0);
@@ -46,7 +50,7 @@ internal static class IdleMemory
     /// <param name="now">bytes allocated until now</param>
     /// <param name="collected">bytes allocated until memory was last returned</param>
     /// <param name="heap">bytes that survived the last collection of any generation</param>
-    internal static bool IsWorthIt(long before, long now, long collected, long heap) =>
-        now - before < (heap < SmallHeap ? LightAllocation : IdleAllocation)
+    internal static bool IsWorthIt(long before, long now, long collected, long heap, long lightLoad) =>
+        now - before < (heap < SmallHeap ? lightLoad : IdleAllocation)
         && now - collected > Math.Clamp(heap / 2, MinGarbage, MaxGarbage);
 }

@@ -90,7 +90,7 @@ internal sealed partial class Daemon(HostContext context)
             token => StandaloneSync.RunAsync(() => StandaloneListing.SyncOfLeader(node.Api), context.Time, token));
         if (node is { Status.NodeId: not null, EngineSocket: not null })
             loops.StartOnce("socket mounts", token => RuntimeFactory.RenewSocketMountsAsync(context, token));
-        loops.Start("idle memory", token => IdleMemory.RunAsync(context.Time, token));
+        loops.Start("idle memory", token => IdleMemory.RunAsync(context.Time, IdleMemory.LightDaemonLoad, token));
         var metricSink = new MetricSink(node.Api, context.Plugins, context.Options.Hostname);
         loops.Start("metric sinks", metricSink.Loops(context.Logging).RunAsync);
         if (exports)

@@ -16,7 +16,7 @@ internal static class NetworkHelperProgram
         // A supervisor ignores this one; the helper ends by it.
         _ = LibC.signal(LibC.SIGTERM, LibC.SIG_DFL);
         using var end = new CancellationTokenSource();
-        var trimming = IdleMemory.RunAsync(TimeProvider.System, end.Token);
+        var trimming = IdleMemory.RunAsync(TimeProvider.System, IdleMemory.LightTraffic, end.Token);
         try
         {
             await Helper.RunAsync(arguments, ShimProcess.Silence);

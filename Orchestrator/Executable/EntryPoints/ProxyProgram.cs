@@ -67,7 +67,7 @@ internal static class ProxyProgram
         List<Task> loops = [control.RunAsync(server.Respond, time, ended.Token)];
         if (log is not null)
             loops.Add(log.RunAsync());
-        var idleMemory = IdleMemory.RunAsync(time, ended.Token);
+        var idleMemory = IdleMemory.RunAsync(time, IdleMemory.LightTraffic, ended.Token);
         await Task.WhenAny([terminated.Task, .. loops]);
         await ListenerHandover.PrepareAsync(listeners.Select(listener => listener.Socket), time);
         await server.DrainAsync();

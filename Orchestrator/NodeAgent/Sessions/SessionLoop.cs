@@ -10,6 +10,9 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// <summary>Keeps a session with some manager; tasks go on while there is none.</summary>
 internal sealed partial class SessionLoop : IDisposable
 {
+    /// <summary>Pings detect a frozen or unreachable manager, which one in this process hardly is.</summary>
+    private static readonly TimeSpan LocalPingInterval = TimeSpan.FromSeconds(30);
+
     private readonly AgentContext _agent;
     private readonly AgentSessionContext _context;
     private readonly RunnerTable _runners;
@@ -163,7 +166,8 @@ internal sealed partial class SessionLoop : IDisposable
     private async Task RunAsync(
         AgentSession session, string manager, TimeSpan ping, CallEnd end, CancellationToken ct)
     {
-        using var connection = new ManagerConnection(manager, _connector, ping, _context.Roster.ConnectLimit);
+        var interval = manager == _agent.Options.LocalManager ? LocalPingInterval : ping;
+        using var connection = new ManagerConnection(manager, _connector, interval, _context.Roster.ConnectLimit);
         await session.RunAsync(connection, end, ct);
     }
 
