@@ -25,6 +25,16 @@ internal static class IdleMemory
     /// <summary>Bounds of the bytes allocated between two collections.</summary>
     private const long MinGarbage = 3 << 20, MaxGarbage = 24 << 20;
 
+    /// <summary>
+    /// glibc allows eight malloc arenas per core. Work moves between the pool's threads, so each arena would slowly
+    /// grow to the peak use. Call this before the pool starts them.
+    /// </summary>
+    public static void LimitMallocArenas()
+    {
+        const int ArenaMax = -8; // from malloc.h
+        _ = LibC.mallopt(ArenaMax, Environment.ProcessorCount);
+    }
+
     /// <param name="lightLoad">bytes allocated per period below which a small heap is collected</param>
     public static async Task RunAsync(TimeProvider time, long lightLoad, CancellationToken ct)
     {

@@ -29,6 +29,7 @@ internal sealed partial class Daemon(HostContext context)
     /// <returns>0 when it was asked to end, 1 when it had to</returns>
     public async Task<int> RunAsync(CancellationToken ct)
     {
+        IdleMemory.LimitMallocArenas();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var terminate = Handle(PosixSignal.SIGTERM, stop);
         using var interrupt = Handle(PosixSignal.SIGINT, stop);

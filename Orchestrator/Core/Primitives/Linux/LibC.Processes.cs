@@ -44,6 +44,9 @@ internal static partial class LibC
     [LibraryImport("libc")]
     public static partial int malloc_trim(nuint padding);
 
+    [LibraryImport("libc")]
+    public static partial int mallopt(int parameter, int value);
+
     [LibraryImport("libc", SetLastError = true)]
     public static partial int unshare(int kinds);
 
