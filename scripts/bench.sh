@@ -32,7 +32,7 @@
 # beside it come over gRPC from another process (a Debian package, installed when this runs as root; else its figures
 # are left out), and those of three members of the package DotNext.Net.Cluster, as ours, from its leader's process. What
 # clients of our API get is raft.api_creates_per_s: HTTP, JSON, validation, two objects a create. raft.etcd_puts_per_s
-# is its counterpart: client against client.
+# is its counterpart: client against client. `creates` runs only these two.
 # SWARMNET_BENCH_PEERS=0 leaves out etcd and DotNext.
 #
 # fleet: three managers as three processes, and simulated nodes in another one. First 1000 nodes with 50,000 tasks that are
@@ -52,7 +52,7 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark [stack]=StackDeployBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark [failover]=FailoverBenchmark
-  [footprint]=FootprintBenchmark [move]=VolumeMoveBenchmark
+  [footprint]=FootprintBenchmark [move]=VolumeMoveBenchmark [creates]=RaftGroupCreates
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
@@ -67,7 +67,7 @@ fi
 [ $# = 0 ] || names=("$@")
 for name in "${names[@]}"; do
   [ "$name" = micro ] || [ -n "${fixtures[$name]:-}" ] ||
-    { echo "bench.sh: unknown benchmark '$name'; choose from: ${all[*]}" >&2; exit 2; }
+    { echo "bench.sh: unknown benchmark '$name'; choose from: ${all[*]} creates" >&2; exit 2; }
 done
 
 log=$(mktemp)
@@ -105,7 +105,7 @@ for name in "${names[@]}"; do
         grep -q '^ *Passed ' "$log" || { echo "bench.sh: $fixture ran no benchmark" >&2; exit 1; }
       done
       continue ;;
-    raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/testing/need-packages.sh etcd-server ||
+    raft | creates) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/testing/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
     stack) scripts/testing/build-releases.sh >&2 ;;
     overlay) scripts/testing/build-releases.sh >&2

@@ -10,7 +10,10 @@ namespace Orchestrator.Tests.Benchmarks.DaemonHost;
 internal sealed class FootprintBenchmark
 {
     private static readonly int Services = BenchmarkSize.Of(30, smoke: 2);
-    private static readonly int IdleSeconds = BenchmarkSize.Of(60, smoke: 2);
+    private static readonly int WarmUpSeconds = BenchmarkSize.Of(70, smoke: 0);
+
+    /// <summary>The period of the engine's forced garbage collection.</summary>
+    private static readonly int IdleSeconds = BenchmarkSize.Of(120, smoke: 2);
     private static readonly int Updates = BenchmarkSize.Of(12, smoke: 1);
     private static readonly int SecondsPerUpdate = BenchmarkSize.Of(15, smoke: 1);
 
@@ -71,12 +74,13 @@ internal sealed class FootprintBenchmark
 
     private static async Task<(double Cpu, double Memory)> MeasureIdleAsync(string name, int[] processes)
     {
-        await SampleAsync(IdleSeconds, () => 0); // warm-up
+        await SampleAsync(WarmUpSeconds, () => 0);
         var (start, before) = (Stopwatch.GetTimestamp(), processes.Sum(ProcessUsage.CpuSeconds));
         var memory = Figures.Median(await SampleAsync(IdleSeconds, () => processes.Sum(pid => ProcessUsage.Megabytes(pid, "Pss"))));
         var cpu = 100 * (processes.Sum(ProcessUsage.CpuSeconds) - before) / Stopwatch.GetElapsedTime(start).TotalSeconds;
         Figures.Report($"footprint.{name}.idle_cpu", cpu, "% of a core");
         Figures.Report($"footprint.{name}.idle_mb", memory, "MB");
+        Figures.Report($"footprint.{name}.idle_anonymous_mb", processes.Sum(pid => ProcessUsage.Megabytes(pid, "Pss_Anon")), "MB");
         return (cpu, memory);
     }
 
