@@ -13,13 +13,13 @@ internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<
     internal const int User = 65529;
 
     /// <summary>
-    /// A 4 MB nursery, no spinning of idle threads, and no thread switch after a socket operation. The larger thread
+    /// A 16 MB nursery, no spinning of idle threads, and no thread switch after a socket operation. The larger thread
     /// cache of malloc serves the many small allocations of OpenSSL's handshake.
     /// </summary>
     internal static readonly (string Name, string Value)[] RuntimeSettings =
     [
-        ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "400000"),
-        ("DOTNET_GCgen0MaxBudget", "400000"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
+        ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "1000000"),
+        ("DOTNET_GCgen0MaxBudget", "1000000"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
         ("MALLOC_ARENA_MAX", "2"), ("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1"),
         ("DOTNET_TieredPGO", "0"), ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
         ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=100"),
