@@ -101,6 +101,7 @@ internal sealed class RunningNode : IAsyncDisposable
             ImageGcFreeDisk = context.Options.ImageGcFreeDisk,
             DaemonVersion = HostDescription.Version,
             Managers = node.Manager is { } manager ? [manager.LocalAddress] : [.. node.State.Managers],
+            LocalManager = node.Manager?.LocalAddress,
             HeardManagers = [.. node.Manager?.Role.Others ?? [], .. node.State.Managers],
             GuestSocket = Path.Combine(new DataPaths(context.Options.DataDirectory).Networks, HelperOptions.GuestFile),
             NodeRemoved = events.Removed,
