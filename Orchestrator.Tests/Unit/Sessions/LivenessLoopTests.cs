@@ -33,6 +33,35 @@ public sealed class LivenessLoopTests
     }
 
     [Test]
+    public async Task A_single_node_is_checked_rarely_until_another_joins(CancellationToken ct)
+    {
+        var (time, store) = (new FakeTimeProvider(), new StateStore());
+        var proposer = new DirectProposer(store);
+        var own = new Node { Id = new("own"), Status = new NodeStatus { State = NodeState.Ready } };
+        proposer.Apply(Change.Create(own));
+        var context = new DispatchingContext(store, proposer, time, IdSource.Secure) { Self = own.Key };
+        var sessions = new SessionTable(time);
+        sessions.Open(own.Id);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var liveness = new LivenessLoop(context, sessions, new NodeWriter(context), NullLogger.Instance);
+        var loop = liveness.RunAsync(stop.Token);
+        await time.UntilTimerAsync(TimeSpan.FromSeconds(10));
+
+        proposer.Apply(Change.Create(own with { Id = Id }));
+        sessions.Open(Id);
+        liveness.NodesChanged();
+        for (var second = 0; second < store.Current.SilenceLimits.Down.TotalSeconds; second++)
+        {
+            Assert.That(store.Current.Node(Id)!.IsDown, Is.False);
+            sessions.Touch(own.Id);
+            await time.PassAsync(1);
+        }
+        Assert.That(store.Current.Node(Id)!.IsDown);
+        await stop.CancelAsync();
+        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Test]
     public async Task A_clock_that_is_set_forward_takes_no_node_down(CancellationToken ct)
     {
         var time = new FakeTimeProvider();

@@ -18,6 +18,9 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     /// <summary>A manager that has lost its data rejoins as a learner without a change to its node.</summary>
     private static readonly NextStep Idle = new(TimeSpan.FromSeconds(2), new TableSet(Table.Nodes).IsAffectedBy);
 
+    /// <summary>A second member needs a node with the manager role first.</summary>
+    private static readonly NextStep Alone = Idle with { After = TimeSpan.FromSeconds(30) };
+
     private readonly MembershipChanges _changes = new(node);
 
     private SortedMap<Node>? _settledRows;
@@ -36,7 +39,9 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
             await DoAsync(ManagerDecider.Next(view), ct);
             if (!await WriteAddressesAsync(view, ct))
                 return NextStep.Retry;
-            return view.IsSettled() ? Idle : new(Period);
+            if (!view.IsSettled())
+                return new(Period);
+            return view.Membership.Members is [_] ? Alone : Idle;
         }
         catch (MembershipException e)
         {

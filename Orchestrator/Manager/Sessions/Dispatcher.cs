@@ -18,6 +18,7 @@ public sealed class Dispatcher
     private readonly DispatchingContext _context;
     private readonly SessionsContext _shared;
     private readonly LivenessLoop _liveness;
+    private readonly DataPathMonitor _dataPaths;
     private readonly ILogger _logger;
     private readonly Signal _spread;
     private readonly Signal _handover;
@@ -38,6 +39,7 @@ public sealed class Dispatcher
         {
             Looked = Guests.ForgetLostAsync,
         };
+        _dataPaths = new DataPathMonitor(context, _shared.Nodes);
         Admission = new Admission(context, _shared.Nodes, logger);
         Logs = new LogBroker(context, sessions);
     }
@@ -63,9 +65,9 @@ public sealed class Dispatcher
         _life = life.Token;
         Task[] loops =
         [
-            WatchAsync(first, life.Token), SpreadAsync(first, life.Token), _shared.Held.RunAsync(life.Token),
+            WatchAsync(first, life.Token), SpreadAsync(first.Routes, life.Token), _shared.Held.RunAsync(life.Token),
             _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token), ExpireHandoversAsync(life.Token),
-            new DataPathMonitor(_context, _shared.Nodes).RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
+            _dataPaths.RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
         ];
         try
         {
@@ -124,6 +126,11 @@ public sealed class Dispatcher
         await foreach (var change in _context.Store.WatchAsync(before.State.Index, ct))
         {
             var next = Publish(change.Snapshot);
+            if (!ReferenceEquals(before.State.Nodes, change.Snapshot.Nodes))
+            {
+                _liveness.NodesChanged();
+                _dataPaths.NodesChanged();
+            }
             await _shared.Sessions.NudgeInBatchesAsync(
                 AffectedNodes.Of(before.State, change) ?? _shared.Sessions.Nodes);
             before = next;
@@ -160,7 +167,8 @@ public sealed class Dispatcher
     /// <summary>
     /// Tells the nodes what is new in the networks: the first change at once, and what comes soon after it together.
     /// </summary>
-    private async Task SpreadAsync(RouteTable told, CancellationToken ct)
+    /// <param name="told">not their table, which would keep an old state in memory</param>
+    private async Task SpreadAsync(Routes told, CancellationToken ct)
     {
         while (true)
         {
@@ -168,7 +176,7 @@ public sealed class Dispatcher
             var next = _shared.Table;
             var news = new RouteNews(told, next);
             await _shared.Sessions.NudgeInBatchesAsync(_shared.Sessions.Nodes.Where(news.Concerns).ToHashSet());
-            told = next;
+            told = next.Routes;
             await Task.Delay(Gathering, _context.Time, ct);
         }
     }

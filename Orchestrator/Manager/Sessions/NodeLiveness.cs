@@ -157,8 +157,16 @@ internal sealed partial class LivenessLoop(
     /// <summary>Settings that change count soon, however long the heartbeat was.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
+    /// <summary>While the manager's own node is the only one. It is judged only after much longer times.</summary>
+    private static readonly TimeSpan SingleNodePause = TimeSpan.FromSeconds(10);
+
+    private readonly Signal _nodesChanged = new(context.Time);
+    private (object? Nodes, int Count) _compared;
+
     /// <summary>What else follows from nodes that are gone; done after each look.</summary>
     public Func<CancellationToken, Task> Looked { get; init; } = static _ => Task.CompletedTask;
+
+    public void NodesChanged() => _nodesChanged.Set();
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -183,8 +191,7 @@ internal sealed partial class LivenessLoop(
                 .. verdict.Lost.Select(node => ExpireAsync(node, signs, ct)),
                 .. verdict.Fenced.Select(node => FenceAsync(node, signs, ct)),
             ]);
-            foreach (var gone in sessions.LastSeen.Select(sign => sign.Key).Where(key => !state.Nodes.ContainsKey(key)))
-                sessions.Forget(new NodeId(gone));
+            ForgetRemoved(state);
             await Looked(ct);
             now += await PauseAsync(Limits.Heartbeat, ct);
             var late = sessions.Now - now;
@@ -199,10 +206,27 @@ internal sealed partial class LivenessLoop(
         }
     }
 
+    private void ForgetRemoved(StateSnapshot state)
+    {
+        // Only this method removes entries, so an equal count means the same nodes.
+        var count = sessions.LastSeen.Count;
+        if (ReferenceEquals(_compared.Nodes, state.Nodes) && _compared.Count == count)
+            return;
+        var removed = sessions.LastSeen.Select(sign => sign.Key).Where(key => !state.Nodes.ContainsKey(key)).ToArray();
+        foreach (var node in removed)
+            sessions.Forget(new NodeId(node));
+        _compared = removed.Length == 0 ? (state.Nodes, count) : default;
+    }
+
     /// <summary>Waits for the next look.</summary>
     /// <returns>the intended length of the pause</returns>
     private async Task<TimeSpan> PauseAsync(TimeSpan heartbeat, CancellationToken ct)
     {
+        if (IsSingleNode)
+        {
+            await _nodesChanged.WaitAsync(SingleNodePause, ct);
+            return SingleNodePause;
+        }
         var pause = heartbeat / LooksInHeartbeat;
         pause = pause < LongestPause ? pause : LongestPause;
         await Task.Delay(pause, context.Time, ct);
@@ -242,6 +266,8 @@ internal sealed partial class LivenessLoop(
             ? node with { Status = node.Status.AsFenced(), Meta = node.Meta.Touched(context.Now) }
             : null,
         ct);
+
+    private bool IsSingleNode => context.Store.Current.Nodes is { Count: 1 } nodes && nodes.ContainsKey(context.Self);
 
     private SilenceLimits Limits => context.Store.Current.SilenceLimits;
 

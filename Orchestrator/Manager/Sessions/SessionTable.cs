@@ -80,8 +80,9 @@ internal sealed class SessionTable(TimeProvider time)
     {
         Interlocked.Add(ref _stoodStill, time.Ticks);
         // What lay here unread has been read already, as if it were of now.
+        var earliest = Now; // saves reading the clock for each node
         foreach (var (node, last) in _lastSeen)
-            if (last.At > Now)
+            if (last.At > earliest && last.At > Now)
                 _lastSeen.TryUpdate(node, last with { At = Now }, last);
     }
 

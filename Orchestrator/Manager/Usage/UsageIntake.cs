@@ -40,18 +40,22 @@ internal sealed class UsageIntake
 
     public async Task RunAsync(CancellationToken ct)
     {
+        var earliest = TimeSpan.Zero;
         while (true)
         {
             var period = _current.Period;
-            await _received.WaitAsync(period, ct);
+            var interval = period / SnapshotsPerPeriod > MinInterval ? period / SnapshotsPerPeriod : MinInterval;
+            await _received.WaitAsync(period + interval, ct);
+            var early = earliest - Elapsed;
+            if (early > TimeSpan.Zero)
+                await Task.Delay(early, _context.Time, ct);
+            earliest = Elapsed + interval;
             foreach (var (node, _) in _inbox)
                 if (_inbox.TryRemove(node, out var received))
                     _aggregator.Add(received);
             _current = _aggregator.Snapshot(_context.Store.Current, _context.Now, Elapsed);
             if (_current.Period != period)
                 await _sessions.NudgeInBatchesAsync(_sessions.Nodes);
-            var interval = period / SnapshotsPerPeriod;
-            await Task.Delay(interval > MinInterval ? interval : MinInterval, _context.Time, ct);
         }
     }
 }

@@ -10,16 +10,22 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);
 
+    private readonly Signal _nodesChanged = new(context.Time);
+
     private static bool IsProbed(StateSnapshot state, Node node) =>
         node is { IsDown: true, Number: not 0, Status.HasLeft: false } && state.TasksOn(node.Id).Values.Any(
             task => !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
                 && (ServiceRoutes.IsWanted(task) || task.Status.IsPrimary));
+
+    public void NodesChanged() => _nodesChanged.Set();
 
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
         {
             await Task.Delay(Interval, context.Time, ct);
+            if (!context.Store.Current.Nodes.Values.Any(node => node.IsDown))
+                await _nodesChanged.WaitAsync(ct);
             await CheckAsync(ct);
         }
     }

@@ -9,9 +9,9 @@ internal sealed class RouteNews
     private readonly bool _isForAll;
     private readonly ImmutableArray<ServiceRoutes> _services;
 
-    public RouteNews(RouteTable before, RouteTable after)
+    public RouteNews(Routes before, RouteTable after)
     {
-        var (old, now) = (before.Routes, after.Routes);
+        var (old, now) = (before, after.Routes);
         _after = after;
         // Containers are on attachable networks, which every node knows.
         _isForAll = old.DataPort != now.DataPort || !ReferenceEquals(old.Nodes, now.Nodes)
