@@ -18,7 +18,7 @@ internal sealed class UsageSamplingTests
         var report = usage.Nodes.Values.Single().Report;
         Assert.That(report.Tasks.Single().ServiceId.Value, Is.EqualTo(service));
         Assert.That(report.Tasks.Single().Rates.Cpu, Is.InRange(0.01, 1.1));
-        Assert.That(report.Host!.Cpu, Is.Positive);
+        Assert.That(report.Host!.Value.Cpu, Is.Positive);
         Assert.That(usage.HasAllRequests);
     }
 

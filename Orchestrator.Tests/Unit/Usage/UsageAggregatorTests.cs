@@ -117,7 +117,7 @@ internal sealed class UsageAggregatorTests
                 _elapsed += TimeSpan.FromSeconds(5);
                 Add(A, new() { Host = new(cpu, 0, 0, 0) });
             }
-            return After(0).Nodes[A].Predicted!.Cpu;
+            return After(0).Nodes[A].Predicted!.Value.Cpu;
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class UsageSessionTests
             Is.InstanceOf<AgentStatusReport>());
 
         await session.SendAsync(manager.Settings with { UsagePeriod = TimeSpan.FromMilliseconds(500) });
-        Assert.That((await session.HearAsync<UsageReport>(report => report.Host is not null)).Host!.Memory, Is.Positive);
+        Assert.That((await session.HearAsync<UsageReport>(report => report.Host is not null)).Host!.Value.Memory, Is.Positive);
     }
 
     [Test]

@@ -65,8 +65,8 @@ public static class ServiceReadings
                     else
                         // Two tasks of a slot share its work, but each needs its own memory.
                         load = target.Metric == AutoscaleMetric.Cpu
-                            ? (load ?? 0) + InUnitOf(target, task, sample.Rates.Cpu)
-                            : Math.Max(load ?? 0, InUnitOf(target, task, sample.Rates.Memory));
+                            ? (load ?? 0) + InUnitOf(target, task, sample.Value.Rates.Cpu)
+                            : Math.Max(load ?? 0, InUnitOf(target, task, sample.Value.Rates.Memory));
                 }
                 (total, measured) = (total + (load ?? 0), measured + (load is null ? 0 : 1));
                 missing += load is null && lacksSample ? 1 : 0;
@@ -80,7 +80,7 @@ public static class ServiceReadings
         // A sample that began before the task was ready includes the work of starting.
         bool IsStarting(ServiceTask task, TaskSample? sample) =>
             task.RunningSince is { } since && now - since < Initialization && (!task.Status.Serves
-                || (sample is not null && usage.Nodes[task.NodeId!.Value].At - sample.Window < since));
+                || (sample is not null && usage.Nodes[task.NodeId!.Value].At - sample.Value.Window < since));
 
         // Old tasks keep their own reservation while an update is paused.
         double InUnitOf(MetricTarget target, ServiceTask task, double amount) => !target.IsPercent ? amount

@@ -13,8 +13,13 @@ public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
     public TaskSample? Of(TaskId task)
     {
         if (_index is not { } index || !ReferenceEquals(index.Report, Report))
-            _index = index = new(Report, Report.Tasks.DistinctBy(one => one.TaskId).ToDictionary(one => one.TaskId));
-        return index.Samples.GetValueOrDefault(task);
+        {
+            index = new(Report, new(Report.Tasks.Length));
+            for (var row = 0; row < Report.Tasks.Length; row++)
+                index.Rows.TryAdd(Report.Tasks[row].TaskId, row);
+            Volatile.Write(ref _index, index);
+        }
+        return index.Rows.TryGetValue(task, out var found) ? Report.Tasks[found] : null;
     }
 
     public bool Equals(NodeSample? other) =>
@@ -22,7 +27,7 @@ public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
 
     public override int GetHashCode() => HashCode.Combine(At, Report, Predicted);
 
-    private sealed record TaskIndex(UsageReport Report, Dictionary<TaskId, TaskSample> Samples);
+    private sealed record TaskIndex(UsageReport Report, Dictionary<TaskId, int> Rows);
 }
 
 /// <summary>The requests that all proxies have sent to a service.</summary>

@@ -26,7 +26,7 @@ public sealed record UsageTransfer
         [
             .. snapshot.Nodes.Select(pair => new TransferredNode
             {
-                Node = pair.Key, At = pair.Value.At, Report = pair.Value.Report, Predicted = pair.Value.Predicted,
+                Node = pair.Key, At = pair.Value.At, Report = pair.Value.Report, Prediction = pair.Value.Predicted,
             }),
         ],
         Typical =
@@ -40,7 +40,7 @@ public sealed record UsageTransfer
         At = At,
         Period = Period,
         Nodes = Nodes.ToDictionary(
-            row => row.Node, row => new NodeSample(row.At, row.Report) { Predicted = row.Predicted }),
+            row => row.Node, row => new NodeSample(row.At, row.Report) { Predicted = row.Prediction }),
         Typical = Typical.ToDictionary(row => row.Service, row => row.Rates),
         Requests = Requests.ToDictionary(row => row.ServiceId),
         HasAllRequests = HasAllRequests,
@@ -56,7 +56,8 @@ public sealed record TransferredNode
 
     [Key(2)] public required UsageReport Report { get; init; }
 
-    [Key(3)] public UsageRates? Predicted { get; init; }
+    /// <inheritdoc cref="NodeSample.Predicted"/>
+    [Key(3)] public UsageRates? Prediction { get; init; }
 }
 
 [MessagePackObject]

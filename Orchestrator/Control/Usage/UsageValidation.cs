@@ -34,11 +34,11 @@ public static class UsageValidation
     {
         var assigned = state.TasksOn(node);
         var own = ImmutableArray.CreateBuilder<TaskSample>(Math.Min(samples.Length, assigned.Count));
-        var seen = new HashSet<ServiceTask>(own.Capacity, ReferenceEqualityComparer.Instance);
-        foreach (var sample in samples.Take(UsageReport.MaxRows))
+        var seen = new HashSet<string>(own.Capacity, StringComparer.Ordinal);
+        foreach (var sample in samples.AsSpan(0, Math.Min(samples.Length, UsageReport.MaxRows)))
             if (IsPlausible(sample.Rates) && sample.Window >= TimeSpan.Zero && sample.Window <= TimeSpan.FromDays(1)
                 && assigned.TryGetValue(sample.TaskId.Value, out var task) && !task.Status.State.IsTerminal()
-                && seen.Add(task))
+                && seen.Add(sample.TaskId.Value))
                 // The stored ids are trusted, and sharing them saves two strings for each sample.
                 own.Add(sample with { TaskId = task.Id, ServiceId = task.ServiceId });
         return own.DrainToImmutable();

@@ -143,7 +143,7 @@ internal sealed class AgentSessions
     private void Sample() => _agent.After(SimulatedUsage.Period, () =>
     {
         var (report, before) = (_cluster.Usage.ReportOf(_agent.Host), _memory.Pressure);
-        var shortage = _memory.Observe(Host.Memory, Host.Memory - (long)report.Host!.Memory, _agent.Host.Clock.GetElapsedTime(0));
+        var shortage = _memory.Observe(Host.Memory, Host.Memory - (long)report.Host!.Value.Memory, _agent.Host.Clock.GetElapsedTime(0));
         if (_isGreeted && _memory.Pressure != before)
             Say(new AgentDescription { Description = Description });
         if (_isGreeted)

@@ -29,7 +29,8 @@ internal sealed class NodeReading
 
     /// <summary>The part of the host's usage that belongs to no task. Requires a sample.</summary>
     public LoadVector Background => _background ??= Sample!.Report.Tasks.Aggregate(
-        LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!), (rest, task) => rest - LoadVector.Of(task.Rates));
+        LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!.Value),
+        (rest, task) => rest - LoadVector.Of(task.Rates));
 
     /// <summary>How far the prediction or the latest sample lies below the usage that counts.</summary>
     public LoadVector Below { get; private set; }
@@ -148,7 +149,7 @@ internal sealed class NodeReading
             foreach (var one in report.Tasks)
                 if (tasks.GetValueOrDefault(one.TaskId.Value)?.Status.State.HoldsResources() != true)
                     ended += LoadVector.Of(one.Rates);
-        var predicted = LoadVector.Of(Sample.Predicted!);
+        var predicted = LoadVector.Of(Sample.Predicted!.Value);
         var latest = report.Host is { } host ? LoadVector.Of(host) : predicted;
         var (low, high) = (predicted.AtMost(latest), predicted.AtLeast(latest));
         // Only the latest sample includes all that the new tasks use.

@@ -8,18 +8,13 @@ namespace Orchestrator.Core.Model;
 /// <param name="NetworkIn">in bytes per second</param>
 /// <param name="NetworkOut">in bytes per second</param>
 [MessagePackObject]
-public sealed record UsageRates(
+public readonly record struct UsageRates(
     [property: Key(0)] double Cpu,
     [property: Key(1)] double Memory,
     [property: Key(2)] double NetworkIn,
     [property: Key(3)] double NetworkOut)
 {
-    public UsageRates()
-        : this(0, 0, 0, 0)
-    {
-    }
-
-    public static UsageRates Zero { get; } = new();
+    public static UsageRates Zero => default;
 }
 
 /// <summary>Sent only to a leader that asks for it with <see cref="SessionSettings.UsagePeriod"/>.</summary>
@@ -45,8 +40,9 @@ public sealed record UsageReport : AgentMessage
     [Key(4)] public long MemoryShortage { get; init; }
 }
 
+/// <summary>A value, so that the leader retains one array for each node instead of objects for each task.</summary>
 [MessagePackObject]
-public sealed record TaskSample
+public readonly record struct TaskSample
 {
     [Key(0)] public required TaskId TaskId { get; init; }
 
