@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.IO.Pipelines;
 
 namespace Orchestrator.Core.Serialization;
 
@@ -46,6 +47,28 @@ public static class FrameStream
         var message = RecordSerializer.Deserialize<T>(await ReadBodyAsync(stream, buffer, (int)length, ct));
         ArrayPool<byte>.Shared.Return(buffer);
         return message;
+    }
+
+    /// <summary>Reads one frame as from a stream, but without a copy if it has arrived in one piece.</summary>
+    /// <param name="arrived">the result of a read that has not been advanced yet</param>
+    public static ValueTask<T?> ReadFrameAsync<T>(
+        PipeReader input, ReadResult arrived, int maxBytes, CancellationToken ct) where T : class
+    {
+        var bytes = arrived.Buffer.First;
+        if (!BinaryPrimitives.TryReadUInt32BigEndian(bytes.Span, out var length)
+            || length > Math.Min(maxBytes, bytes.Length - HeaderBytes))
+        {
+            input.AdvanceTo(arrived.Buffer.Start);
+            return ReadFrameAsync<T>(input.AsStream(leaveOpen: true), maxBytes, ct);
+        }
+        try
+        {
+            return new(RecordSerializer.Deserialize<T>(bytes.Slice(HeaderBytes, (int)length)));
+        }
+        finally
+        {
+            input.AdvanceTo(arrived.Buffer.GetPosition(HeaderBytes + length));
+        }
     }
 
     private static async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync(

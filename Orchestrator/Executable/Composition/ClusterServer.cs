@@ -39,7 +39,7 @@ internal sealed class ClusterServer : IAsyncDisposable
                 bound = options;
                 ClusterPort.Listen(options, identity, context.Time, logger);
             });
-        });
+        }, isOnlyHttp2: true);
         ClusterCall.UsePipeline(application);
         map(application);
         try

@@ -4,21 +4,53 @@ using Microsoft.AspNetCore.Connections;
 namespace Orchestrator.Executable.DaemonHost;
 
 /// <summary>
-/// Kestrel's buffers. With its own blocks of 4 KiB, a relayed gigabyte costs 250,000 system calls on each hop. An idle
-/// connection holds no block.
+/// Kestrel's buffers. With its own blocks of 4 KiB, a relayed gigabyte costs 250,000 system calls on each hop. Only a
+/// limited number of large blocks is in use at a time, because thousands of sessions may each need several for a few
+/// bytes.
 /// </summary>
 internal sealed class LargeBlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
     /// <summary>Below the size of the large object heap.</summary>
     private const int BlockBytes = 64 * 1024;
 
+    private const int SmallBlockBytes = 4 * 1024;
+
+    /// <summary>A stream at full speed uses about 50.</summary>
+    private const int MaxLargeBlocks = 256;
+
+    private int _largeBlocks;
+
     public override int MaxBufferSize => BlockBytes;
 
-    public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => Shared.Rent(BlockBytes);
+    public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => Volatile.Read(ref _largeBlocks) < MaxLargeBlocks
+        ? new LargeBlock(this)
+        : Shared.Rent(Math.Max(minBufferSize, SmallBlockBytes));
 
     public MemoryPool<byte> Create(MemoryPoolOptions? options = null) => this;
 
     protected override void Dispose(bool disposing)
     {
+    }
+
+    private sealed class LargeBlock : IMemoryOwner<byte>
+    {
+        private readonly LargeBlockPool _pool;
+        private byte[]? _bytes = ArrayPool<byte>.Shared.Rent(BlockBytes);
+
+        public LargeBlock(LargeBlockPool pool)
+        {
+            _pool = pool;
+            Interlocked.Increment(ref pool._largeBlocks);
+        }
+
+        public Memory<byte> Memory => _bytes ?? throw new ObjectDisposedException(nameof(LargeBlock));
+
+        public void Dispose()
+        {
+            if (Interlocked.Exchange(ref _bytes, null) is not { } bytes)
+                return;
+            ArrayPool<byte>.Shared.Return(bytes);
+            Interlocked.Decrement(ref _pool._largeBlocks);
+        }
     }
 }

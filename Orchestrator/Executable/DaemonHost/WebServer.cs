@@ -27,9 +27,11 @@ internal static class WebServer
     private const long ConnectionBuffer = 64 * 1024;
 
     /// <param name="bind">supplies the bound socket of each address; null for the usual ones</param>
+    /// <param name="isOnlyHttp2">HTTP/2 moves every request to the thread pool, so the sockets need not do so too. This
+    /// saves several thread switches for each message</param>
     public static WebApplication Create(
         ILoggerFactory logging, IAuthenticator authenticator, Action<KestrelServerOptions> listen,
-        Func<EndPoint, Socket>? bind = null)
+        Func<EndPoint, Socket>? bind = null, bool isOnlyHttp2 = false)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration();
@@ -44,6 +46,8 @@ internal static class WebServer
         });
         if (bind is not null)
             builder.Services.Configure<SocketTransportOptions>(options => options.CreateBoundListenSocket = bind);
+        if (isOnlyHttp2)
+            builder.Services.Configure<SocketTransportOptions>(options => options.UnsafePreferInlineScheduling = true);
         builder.Services.AddRoutingCore();
         builder.Services.AddAccessControl(authenticator);
         builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, NoLifetime>());

@@ -131,7 +131,7 @@ public static class DispatchingEndpoints
     {
         var peer = ClusterCall.PeerOf(context);
         LongBody.Allow(context);
-        var streams = new DuplexStreams(context.Request.Body, context.Response.Body);
+        var streams = new DuplexStreams(context.Request.BodyReader, context.Response.Body);
         context.Response.ContentType = ClusterPaths.BodyType;
         await context.Response.StartAsync(ct);
         // The dispatcher ends its sessions itself, and says why.

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Serialization;
 
@@ -35,10 +36,15 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         return why == AllSaid;
     }
 
-    private async Task ReceiveAsync(Stream input, SessionFollower follower, CancellationToken ct)
+    private async Task ReceiveAsync(PipeReader input, SessionFollower follower, CancellationToken ct)
     {
-        while (await FrameStream.ReadFrameAsync<AgentMessage>(input, FrameLimits.FromAgent, ct) is { } message)
+        while (true)
         {
+            // Waits in this method: the state of nested calls would survive a collection for every message.
+            var arrived = await input.ReadAsync(ct);
+            var message = await FrameStream.ReadFrameAsync<AgentMessage>(input, arrived, FrameLimits.FromAgent, ct);
+            if (message is null)
+                break;
             context.Sessions.Touch(session.Node);
             // Its row may call it a suspect.
             if (context.State.Node(session.Node) is { Status.State: NodeState.Unknown })
@@ -98,13 +104,17 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
 
     private async Task SendAsync(Stream output, CancellationToken ct)
     {
+        using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Outside.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         await foreach (var message in session.Outbound.Reader.ReadAllAsync(ct))
         {
-            using var timeout = new CancellationTokenSource(WriteTimeout, context.Outside.Time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
             try
             {
-                await FrameStream.WriteFrameAsync(output, message, either.Token);
+                var writing = FrameStream.WriteFrameAsync(output, message, either.Token);
+                if (!writing.IsCompleted)
+                    timeout.CancelAfter(WriteTimeout);
+                await writing;
+                timeout.CancelAfter(Timeout.InfiniteTimeSpan);
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
