@@ -28,9 +28,7 @@ internal static class NewGroup
         var state = StoredState.Replay(opened, context);
         var applied = context.Machine.Apply(storage.LastIndex + 1, command());
         Invariant.Require(applied.Accepted, "the last command was made for this very state");
-        var content = new ChunkedBuffer();
-        state.CaptureSnapshot()(content);
-        storage.Reform(NodeOpening.Founder(options, context), content);
+        storage.Reform(NodeOpening.Founder(options, context), state.CaptureSnapshot());
     }
 
     /// <summary>Out of a state that a state machine wrote.</summary>

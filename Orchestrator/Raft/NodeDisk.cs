@@ -66,10 +66,9 @@ internal sealed partial class NodeDisk(
         Run(_snapshots, () =>
         {
             var begin = Stopwatch.GetTimestamp();
-            var state = new ChunkedBuffer();
-            write(state);
-            bytes = state.Length;
-            storage.WriteSnapshot(applied.Position, applied.Membership, state);
+            var content = SnapshotContent.Of(applied.Position, applied.Membership, write);
+            bytes = content.Length;
+            storage.WriteSnapshot(applied.Position, content);
             RaftInstruments.Snapshots.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
         }, () => then(bytes));
     }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
@@ -70,9 +71,9 @@ internal sealed class RecoveredMember
             if (state.Apply(entry) is { } applied)
                 results.Add(applied);
         }
-        var bytes = new ChunkedBuffer();
+        var bytes = new ArrayBufferWriter<byte>();
         state.CaptureSnapshot()(bytes);
-        return new StateThere(store.Current, [.. bytes.Parts.SelectMany(part => part.ToArray())], results);
+        return new StateThere(store.Current, [.. bytes.WrittenSpan], results);
     }
 
     /// <summary>How many commands are in more than one of the entries on the disk.</summary>

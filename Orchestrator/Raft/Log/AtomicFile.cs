@@ -3,18 +3,21 @@ namespace Orchestrator.Raft.Log;
 /// <summary>Replaces a whole file: after a crash there is the old one or the new one.</summary>
 internal static class AtomicFile
 {
-    public static void Write(ILogDisk disk, string path, IEnumerable<ReadOnlyMemory<byte>> content)
+    public static void Write(ILogDisk disk, string path, ReadOnlyMemory<byte> content) =>
+        Write(disk, path, sink => sink(content.Span));
+
+    public static void Write(ILogDisk disk, string path, Action<ByteSink> content)
     {
         var temporary = path + DataFiles.TemporarySuffix;
         disk.Delete(temporary);
         using (var file = disk.Create(temporary))
         {
             var offset = 0L;
-            foreach (var part in content)
+            content(part =>
             {
-                disk.Write(file, offset, part.Span);
+                disk.Write(file, offset, part);
                 offset += part.Length;
-            }
+            });
             disk.Flush(file);
         }
         disk.Rename(temporary, path);

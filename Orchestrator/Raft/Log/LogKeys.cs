@@ -87,7 +87,7 @@ internal sealed class LogKeys
 
     private void Save(LogKey[] keys)
     {
-        _seal.Write(Format(keys), stored => AtomicFile.Write(_disk, _path, [stored]));
+        _seal.Write(Format(keys), stored => AtomicFile.Write(_disk, _path, stored));
         _keys = keys;
     }
 

@@ -46,7 +46,7 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
     }
 
     /// <summary>Returns when it is durable.</summary>
-    public void Save(StoredMember member) => AtomicFile.Write(disk, _path, [Format(member)]);
+    public void Save(StoredMember member) => AtomicFile.Write(disk, _path, Format(member));
 
     private static byte[] Format(StoredMember member)
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
@@ -83,11 +84,11 @@ internal sealed class RaftStorage : IDisposable
     }
 
     /// <summary>Returns when the snapshot is durable. The newest two are kept; an older one is not written.</summary>
-    /// <param name="state">what the state machine wrote when it had applied the position</param>
+    /// <param name="content">the <see cref="SnapshotContent"/> of that position</param>
     /// <returns>the index through which the log is not needed for a start, for <see cref="RemoveThrough"/></returns>
-    public ulong WriteSnapshot(LogPosition position, Membership membership, ChunkedBuffer state)
+    public ulong WriteSnapshot(LogPosition position, StreamedContent content)
     {
-        _context.Snapshots.Write(position, [.. SnapshotContent.Parts(position, membership, state.Parts)]);
+        _context.Snapshots.Write(position, content);
         return _context.Snapshots.Removable;
     }
 
@@ -127,14 +128,13 @@ internal sealed class RaftStorage : IDisposable
     /// </remarks>
     /// <param name="member">its first members have a new incarnation, which tells the files of the groups apart</param>
     /// <param name="state">with every entry of the log applied, and one more</param>
-    public void Reform(NewMember member, ChunkedBuffer state)
+    public void Reform(NewMember member, Action<IBufferWriter<byte>> state)
     {
         Begin(); // and never ends: what is open here is the old group's
         Invariant.Require(member.First.Incarnation != Member.First.Incarnation, "another group");
         _received?.Delete(); // a snapshot that was being received is the old group's
         var position = new LogPosition(LastIndex + 1, Member.HardState.Term + 1);
-        SnapshotFile.Write(
-            _context.Home, position.Index, [.. SnapshotContent.Parts(position, member.First, state.Parts)]);
+        SnapshotFile.Write(_context.Home, position.Index, SnapshotContent.Of(position, member.First, state));
         _context.MemberFile.Save(new StoredMember
         {
             Id = member.Id,

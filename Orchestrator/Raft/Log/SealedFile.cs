@@ -14,12 +14,31 @@ internal static class SealedFile
     public const int FrameSize = 64 * 1024;
     public const int StoredFrameSize = FrameSize + AtRestCipher.TagSize;
 
-    /// <summary>The file's bytes. Each part is valid until the next is asked for.</summary>
-    public static IEnumerable<ReadOnlyMemory<byte>> Seal(
-        ReadOnlySpan<byte> kind, IReadOnlyCollection<ReadOnlyMemory<byte>> parts, LogKeys keys)
+    public static void Seal(ReadOnlySpan<byte> kind, StreamedContent content, LogKeys keys, ByteSink file)
     {
-        var length = parts.Sum(part => (long)part.Length);
-        return Frames(SealedHeader.Make(kind, (ulong)length, keys), length, parts, keys);
+        var header = SealedHeader.Make(kind, (ulong)content.Length, keys);
+        file(header.Bytes.Span);
+        using var cipher = header.Cipher(keys, "a new file");
+        var (plain, stored) = (new byte[FrameSize], new byte[StoredFrameSize]);
+        var nonce = new byte[AtRestCipher.NonceSize];
+        var (filled, frame, left) = (0, 0L, content.Length);
+        content.WriteTo(part =>
+        {
+            while (!part.IsEmpty)
+            {
+                var taken = Math.Min(part.Length, FrameSize - filled);
+                part[..taken].CopyTo(plain.AsSpan(filled));
+                part = part[taken..];
+                filled += taken;
+                left -= taken;
+                if (filled < FrameSize && left > 0)
+                    continue;
+                Nonce(nonce, frame++);
+                cipher.Seal(nonce, plain.AsSpan(0, filled), stored, Associated(left == 0));
+                file(stored.AsSpan(0, filled + AtRestCipher.TagSize));
+                filled = 0;
+            }
+        });
     }
 
     public static void Nonce(Span<byte> nonce, long frame)
@@ -29,31 +48,4 @@ internal static class SealedFile
     }
 
     public static ReadOnlySpan<byte> Associated(bool isLast) => isLast ? "last"u8 : "more"u8;
-
-    private static IEnumerable<ReadOnlyMemory<byte>> Frames(
-        SealedHeader header, long length, IEnumerable<ReadOnlyMemory<byte>> parts, LogKeys keys)
-    {
-        yield return header.Bytes;
-        using var cipher = header.Cipher(keys, "a new file");
-        var (plain, stored) = (new byte[FrameSize], new byte[StoredFrameSize]);
-        var nonce = new byte[AtRestCipher.NonceSize];
-        var (filled, frame) = (0, 0L);
-        foreach (var part in parts)
-        {
-            for (var rest = part; !rest.IsEmpty;)
-            {
-                var taken = Math.Min(rest.Length, FrameSize - filled);
-                rest[..taken].CopyTo(plain.AsMemory(filled));
-                rest = rest[taken..];
-                filled += taken;
-                length -= taken;
-                if (filled < FrameSize && length > 0)
-                    continue;
-                Nonce(nonce, frame++);
-                cipher.Seal(nonce, plain.AsSpan(0, filled), stored, Associated(length == 0));
-                yield return stored.AsMemory(0, filled + AtRestCipher.TagSize);
-                filled = 0;
-            }
-        }
-    }
 }

@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Buffers.Binary;
+using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
@@ -17,23 +19,27 @@ internal static class SnapshotContent
     private const int FirstFormatHeaderSize = 48;
     private const int FirstFormatCheckedSize = 44;
 
-    /// <summary>All parts in order.</summary>
-    public static IEnumerable<ReadOnlyMemory<byte>> Parts(
-        LogPosition position, Membership membership, IEnumerable<ReadOnlyMemory<byte>> state)
+    /// <param name="state">called twice: the header needs the length and the checksum before the state follows</param>
+    public static StreamedContent Of(LogPosition position, Membership membership, Action<IBufferWriter<byte>> state)
     {
-        var parts = state.ToArray();
+        var (length, crc) = Measure(state, static _ => { });
         var members = MembershipCodec.Encode(membership);
         var header = new byte[HeaderSize];
         FileHeader.Write(header, FileHeader.SnapshotContent);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(16), position.Index);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(24), position.Term);
-        BinaryPrimitives.WriteInt64LittleEndian(header.AsSpan(32), parts.Sum(part => (long)part.Length));
+        BinaryPrimitives.WriteInt64LittleEndian(header.AsSpan(32), length);
         BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(40), members.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(44), Crc32C.Of(members));
-        var crc = parts.Aggregate(Crc32C.Start, (sum, part) => Crc32C.Add(sum, part.Span));
-        BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(48), Crc32C.Finish(crc));
+        BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(48), crc);
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(CheckedSize), Crc32C.Of(header.AsSpan(0, CheckedSize)));
-        return [header, members, .. parts];
+        return new StreamedContent(HeaderSize + members.Length + length, sink =>
+        {
+            sink(header);
+            sink(members);
+            var written = Measure(state, sink);
+            Invariant.Require(written == (length, crc), "a captured state always writes the same bytes");
+        });
     }
 
     /// <summary>Null when any byte is not what was written.</summary>
@@ -83,6 +89,17 @@ internal static class SnapshotContent
             && BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]) == state.Length
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes[40..]) == Crc32C.Of(state.Span);
         return intact ? new StoredSnapshot(ReadPosition(bytes), membership, state) : null;
+    }
+
+    private static (long Length, uint Crc) Measure(Action<IBufferWriter<byte>> state, ByteSink sink)
+    {
+        var (length, crc) = (0L, Crc32C.Start);
+        state(new SinkWriter(part =>
+        {
+            (length, crc) = (length + part.Length, Crc32C.Add(crc, part));
+            sink(part);
+        }));
+        return (length, Crc32C.Finish(crc));
     }
 
     private static LogPosition ReadPosition(ReadOnlySpan<byte> header) => new(

@@ -19,9 +19,9 @@ internal static class SnapshotFile
 
     /// <summary>Returns when it is durable.</summary>
     /// <param name="content">see <see cref="SnapshotContent"/></param>
-    public static void Write(LogHome home, ulong index, IReadOnlyCollection<ReadOnlyMemory<byte>> content) =>
+    public static void Write(LogHome home, ulong index, StreamedContent content) =>
         AtomicFile.Write(home.Disk, DataFiles.Snapshot(home.Directory, index),
-            SealedFile.Seal(FileHeader.Snapshot, content, home.Keys));
+            file => SealedFile.Seal(FileHeader.Snapshot, content, home.Keys, file));
 
     /// <summary>For reading in pieces; null when it is damaged.</summary>
     public static SealedReader? OpenContent(LogHome home, string path)

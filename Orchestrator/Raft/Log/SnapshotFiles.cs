@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Raft.Algorithm;
 
@@ -81,7 +82,7 @@ internal sealed partial class SnapshotFiles(LogHome home)
 
     /// <summary>Returns when the snapshot is durable and those before the last two are gone.</summary>
     /// <remarks>One that is older than the newest is of no use, and not written.</remarks>
-    public void Write(LogPosition position, IReadOnlyCollection<ReadOnlyMemory<byte>> content)
+    public void Write(LogPosition position, StreamedContent content)
     {
         lock (_gate)
         {
@@ -101,8 +102,8 @@ internal sealed partial class SnapshotFiles(LogHome home)
             action(Indexes().Select(index => SnapshotFile.KeyId(DataFiles.Snapshot(home.Directory, index))));
     }
 
-    public static IReadOnlyCollection<ReadOnlyMemory<byte>> Content(StoredSnapshot snapshot) =>
-        [.. SnapshotContent.Parts(snapshot.Position, snapshot.Membership, [snapshot.State])];
+    public static StreamedContent Content(StoredSnapshot snapshot) =>
+        SnapshotContent.Of(snapshot.Position, snapshot.Membership, output => output.Write(snapshot.State.Span));
 
     private bool IsForeign(ulong index, Membership first)
     {

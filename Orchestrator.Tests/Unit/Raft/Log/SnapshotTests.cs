@@ -1,3 +1,4 @@
+using System.Buffers;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Log;
 
@@ -33,6 +34,26 @@ public sealed class SnapshotTests
         Assert.That(again.Snapshot!.State.Span.SequenceEqual(state));
         Assert.That(again.State.Membership.Members, Is.EqualTo(StorageBench.Alone(7).Members));
         Assert.That(again.State.Membership.Removed, Is.EqualTo(StorageBench.Alone(7).Removed));
+    }
+
+    [Test]
+    public void Writing_a_snapshot_does_not_buffer_the_state()
+    {
+        var state = new byte[8 << 20];
+        using var bench = StorageBench.Open(_options);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        bench.WriteSnapshot(7, 2, state);
+        Assert.That(GC.GetAllocatedBytesForCurrentThread() - before, Is.LessThan(state.Length / 8));
+    }
+
+    [Test]
+    public void A_state_that_changes_between_the_passes_leaves_no_snapshot()
+    {
+        byte pass = 0;
+        using var bench = StorageBench.Open(_options);
+        var content = SnapshotContent.Of(new(7, 2), StorageBench.Alone(7), output => output.Write([pass++]));
+        Assert.Throws<InvariantException>(() => bench.Storage.WriteSnapshot(new(7, 2), content));
+        Assert.That(DataFiles.Indexes(_options.Directory, DataFiles.SnapshotSuffix), Is.Empty);
     }
 
     [Test]

@@ -46,13 +46,6 @@ internal sealed class StorageBench : IDisposable
         Removed = [new MemberId(3)],
     };
 
-    public static ChunkedBuffer Buffer(ReadOnlySpan<byte> state)
-    {
-        var buffer = new ChunkedBuffer();
-        buffer.Write(state);
-        return buffer;
-    }
-
     /// <summary>Bytes that no two places share by chance.</summary>
     public static byte[] Bytes(int length, int seed = 1)
     {
@@ -64,12 +57,12 @@ internal sealed class StorageBench : IDisposable
     /// <summary>A snapshot as a leader sends it.</summary>
     public static Message.SnapshotChunk[] Chunks(LogPosition position, byte[] state, int size)
     {
-        var content = SnapshotContent.Parts(position, Alone(8), [state])
-            .SelectMany(part => part.ToArray()).ToArray();
+        var content = new List<byte>();
+        SnapshotContent.Of(position, Alone(8), output => output.Write(state)).WriteTo(part => content.AddRange(part));
         return
         [
             .. content.Chunk(size).Select((bytes, i) => new Message.SnapshotChunk(
-                new MemberId(8), new MemberId(7), 6, position, (long)i * size, content.Length, bytes)
+                new MemberId(8), new MemberId(7), 6, position, (long)i * size, content.Count, bytes)
             {
                 Membership = Alone(8),
             }),
@@ -83,7 +76,7 @@ internal sealed class StorageBench : IDisposable
     });
 
     public ulong WriteSnapshot(ulong index, ulong term, byte[] state) =>
-        Storage.WriteSnapshot(new LogPosition(index, term), Alone(7), Buffer(state));
+        Storage.WriteSnapshot(new(index, term), SnapshotContent.Of(new(index, term), Alone(7), output => output.Write(state)));
 
     public void Dispose() => Storage.Dispose();
 }
