@@ -55,8 +55,14 @@ public sealed class SchedulingController : IController
         var isNew = false;
         foreach (var key in keys)
         {
-            isNew |= SchedulingEvents.StartsWaiting(key, change.Snapshot, before);
-            _happened |= SchedulingEvents.Of(key, change.Snapshot, before);
+            if (key.Table == Table.Tasks)
+            {
+                var (task, old) = (change.Snapshot.Task(new(key.Key)), before.Task(new(key.Key)));
+                isNew |= SchedulingEvents.StartsWaiting(task, old);
+                _happened |= SchedulingEvents.OfTask(task, old);
+            }
+            else
+                _happened |= SchedulingEvents.Of(key, change.Snapshot, before);
             // What was there when it was decided may have gone and come back between the two.
             if (_decidedOn.Index > before.Index)
                 _happened |= SchedulingEvents.Of(key, change.Snapshot, _decidedOn);

@@ -32,9 +32,7 @@ internal static class SchedulingEvents
         _ => WakeEvents.None,
     };
 
-    public static bool StartsWaiting(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
-        key.Table == Table.Tasks && now.Tasks.TryGetValue(key.Key, out var waits) && now.IsUnplaced(waits)
-        && !before.IsUnplaced(waits);
+    public static bool StartsWaiting(ServiceTask? task, ServiceTask? old) => Waits(task) && !Waits(old);
 
     /// <summary>
     /// What its tasks are called, others may want to be near to; what matters less than it did may be pushed out.
@@ -67,7 +65,7 @@ internal static class SchedulingEvents
         || !service.Spec.Labels.SequenceEqual(old.Spec.Labels)
         || !service.Spec.Template.Container.Labels.SequenceEqual(old.Spec.Template.Container.Labels);
 
-    private static WakeEvents OfTask(ServiceTask? task, ServiceTask? old)
+    public static WakeEvents OfTask(ServiceTask? task, ServiceTask? old)
     {
         var happened = WakeEvents.None;
         // It may have got its node and ended since the state before.

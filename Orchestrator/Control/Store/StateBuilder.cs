@@ -17,6 +17,7 @@ internal sealed class StateBuilder
     private readonly ClaimTable _claims;
     private readonly ServiceContents _contents;
     private readonly TaskTable _tasks;
+    private TaskStatus? _lastStatus;
 
     /// <param name="changes">how many are to come, at most</param>
     public StateBuilder(StateSnapshot state, int changes)
@@ -158,8 +159,23 @@ internal sealed class StateBuilder
                 RefusalKind.Missing, $"{Table.Revisions}/{ServiceRevision.KeyOf(task.ServiceId, task.Revision)}");
         // Each entry of the log brings ids of its own: all tasks of a service or a node would keep one each.
         var node = task.NodeId is { } id && FindNode(id) is { } known ? known.Id : task.NodeId;
-        _tasks.Put(old, task with { Meta = meta, ServiceId = revision.ServiceId, NodeId = node }, content);
+        var stored = task with
+        {
+            Id = old?.Id ?? task.Id, Meta = meta, ServiceId = revision.ServiceId, NodeId = node,
+            Status = Deduplicate(task.Status),
+        };
+        _tasks.Put(old, stored, content);
         return null;
+    }
+
+    /// <summary>Consecutive tasks usually have the same message. Until they start, the whole status is equal.</summary>
+    private TaskStatus Deduplicate(TaskStatus status)
+    {
+        if (status.Message != _lastStatus?.Message)
+            _lastStatus = status;
+        else if (status != _lastStatus)
+            _lastStatus = status with { Message = _lastStatus.Message };
+        return _lastStatus;
     }
 
     private bool IsUsed(ServiceRevision revision) =>

@@ -51,6 +51,18 @@ public sealed class SortedMapTests
     }
 
     [Test]
+    public void Replacing_values_copies_no_keys()
+    {
+        string[] keys = [.. Enumerable.Range(0, 4096).Select(number => $"{number:0000}")];
+        var builder = keys.Aggregate(SortedMap<long>.Empty, (map, key) => map.SetItem(key, 1)).ToBuilder();
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        foreach (var key in keys)
+            builder[key] = 2;
+        var bytesPerEntry = (GC.GetAllocatedBytesForCurrentThread() - before) / keys.Length;
+        Assert.That(bytesPerEntry, Is.LessThan(16), "a key alone has 16 bytes");
+    }
+
+    [Test]
     public void What_changed_nothing_is_the_same_map()
     {
         var map = SortedMap<int>.Empty.SetItem("a", 1);

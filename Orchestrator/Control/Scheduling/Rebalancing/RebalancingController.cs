@@ -31,6 +31,9 @@ public sealed class RebalancingController : IController
     /// <summary>Since when each node has had such a move. Not stored: a new leader observes for itself.</summary>
     private Dictionary<NodeId, DateTimeOffset> _movableSince = [];
 
+    /// <summary>Whether a service had opted in at the last decision. Otherwise no task matters.</summary>
+    private bool _isUsed = true;
+
     public string Name => "rebalancing";
 
     public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
@@ -44,7 +47,8 @@ public sealed class RebalancingController : IController
         var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
         var movableSince = _movableSince;
         _movableSince = [];
-        if (services.Length == 0)
+        _isUsed = services.Length > 0;
+        if (!_isUsed)
             return new([], null);
         if (LastChange(state, now) is { } last && last + Settling > now)
             return new([], last + Settling);
@@ -87,13 +91,13 @@ public sealed class RebalancingController : IController
     private static DateTimeOffset? LastChange(StateSnapshot state, DateTimeOffset now) => state.Nodes.Values
         .Select(node => (DateTimeOffset?)node.Status.Since).Where(since => since <= now).Max();
 
-    private static bool Matters(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
+    private bool Matters(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
         Table.Clusters => now.Cluster?.Spec.Strategy == SchedulingStrategy.Usage
             && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
         Table.Nodes => IsOtherwise(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
         Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
-        Table.Tasks => IsMoving(before, key.Key) && !IsMoving(now, key.Key),
+        Table.Tasks => _isUsed && IsMoving(before, key.Key) && !IsMoving(now, key.Key),
         _ => false,
     };
 

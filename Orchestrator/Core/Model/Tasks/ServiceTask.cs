@@ -12,10 +12,9 @@ public sealed record ServiceTask : IStoreObject
 {
     // Packed: a manager holds up to a million tasks, and copies one at each change.
     private readonly string? _nodeId;
-    private readonly string? _onlyNode;
     private readonly string? _startsAfter;
-    private readonly PackedTime _staysUntil;
     private readonly PackedTime _runningSince;
+    private readonly RareFields _rare = RareFields.None;
 
     [Key(0)] public required TaskId Id { get; init; }
 
@@ -44,13 +43,25 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>
     /// What of its node is this task's own, chosen when it was placed; null when numbers say all there is to say.
     /// </summary>
-    [Key(9)] public TaskGrant? Grant { get; init; }
+    [Key(9)] public TaskGrant? Grant
+    {
+        get => _rare.Grant;
+        init => _rare = value == Grant ? _rare : _rare with { Grant = value };
+    }
 
     /// <summary>Set when the managers want it to run elsewhere although its node would go on running it.</summary>
-    [Key(10)] public Eviction? Eviction { get; init; }
+    [Key(10)] public Eviction? Eviction
+    {
+        get => _rare.Eviction;
+        init => _rare = value == Eviction ? _rare : _rare with { Eviction = value };
+    }
 
     /// <summary>A gentle eviction was given up: it is not moved again by itself before this moment.</summary>
-    [Key(11)] public DateTimeOffset? StaysUntil { get => _staysUntil.Value; init => _staysUntil = new(value); }
+    [Key(11)] public DateTimeOffset? StaysUntil
+    {
+        get => _rare.StaysUntil;
+        init => _rare = value == StaysUntil ? _rare : _rare with { StaysUntil = value };
+    }
 
     /// <summary>
     /// An address for each of its networks, given with its node. Its own as long as it holds resources there.
@@ -61,16 +72,32 @@ public sealed record ServiceTask : IStoreObject
     [Key(13)] public DateTimeOffset? RunningSince { get => _runningSince.Value; init => _runningSince = new(value); }
 
     /// <summary>For services with a task on each node: it runs on this one or nowhere. Else null.</summary>
-    [Key(14)] public NodeId? OnlyNode { get => NodeOf(_onlyNode); init => _onlyNode = value?.Value; }
+    [Key(14)] public NodeId? OnlyNode
+    {
+        get => _rare.OnlyNode;
+        init => _rare = value == OnlyNode ? _rare : _rare with { OnlyNode = value };
+    }
 
     /// <summary>The <see cref="JobRun"/> that it is a part of; 0 when its service is no job.</summary>
-    [Key(15)] public ulong Run { get; init; }
+    [Key(15)] public ulong Run
+    {
+        get => _rare.Run;
+        init => _rare = value == Run ? _rare : _rare with { Run = value };
+    }
 
     /// <summary>Only on a waiting task, and only while queues are enabled.</summary>
-    [Key(16)] public Nomination? Nomination { get; init; }
+    [Key(16)] public Nomination? Nomination
+    {
+        get => _rare.Nomination;
+        init => _rare = value == Nomination ? _rare : _rare with { Nomination = value };
+    }
 
     /// <summary>Set while a backup, restore or move needs the task stopped. The task counts as unavailable.</summary>
-    [Key(17)] public Suspension? Suspension { get; init; }
+    [Key(17)] public Suspension? Suspension
+    {
+        get => _rare.Suspension;
+        init => _rare = value == Suspension ? _rare : _rare with { Suspension = value };
+    }
 
     /// <summary>
     /// The stopping predecessor on the same node. Once it has ended, the node may start this task although
@@ -83,10 +110,18 @@ public sealed record ServiceTask : IStoreObject
     }
 
     /// <summary>The state's index when <see cref="TaskStatus.IsPrimary"/> became true; 0 while it is false.</summary>
-    [Key(19)] public ulong PromotionIndex { get; init; }
+    [Key(19)] public ulong PromotionIndex
+    {
+        get => _rare.PromotionIndex;
+        init => _rare = value == PromotionIndex ? _rare : _rare with { PromotionIndex = value };
+    }
 
     /// <summary>A dump is being loaded into its new volume, so it has no traffic, DNS names or host ports.</summary>
-    [Key(20)] public bool IsIsolated { get; init; }
+    [Key(20)] public bool IsIsolated
+    {
+        get => _rare.IsIsolated;
+        init => _rare = value == IsIsolated ? _rare : _rare with { IsIsolated = value };
+    }
 
     public string Key => Id.Value;
 
@@ -108,79 +143,21 @@ public sealed record ServiceTask : IStoreObject
         this with { Meta = Meta.Touched(eviction.At), Eviction = eviction };
 
     private static NodeId? NodeOf(string? id) => id is null ? null : new NodeId(id);
+
+    /// <summary>Most tasks have none of these, and share one instance.</summary>
+    private sealed record RareFields(
+        TaskGrant? Grant = null, Eviction? Eviction = null, DateTimeOffset? StaysUntil = null, NodeId? OnlyNode = null,
+        ulong Run = 0, Nomination? Nomination = null, Suspension? Suspension = null, ulong PromotionIndex = 0,
+        bool IsIsolated = false)
+    {
+        public static readonly RareFields None = new();
+    }
 }
 
 /// <summary>What a task is one of: tasks of the same service and slot follow each other.</summary>
 /// <param name="Run">of a job; else 0</param>
 /// <param name="Number">from 1; 0 when the node is the slot</param>
 public readonly record struct TaskSlot(ulong Run, int Number, NodeId? Node);
-
-/// <summary>The observed state of a task.</summary>
-[MessagePackObject]
-public sealed record TaskStatus
-{
-    [Key(0)] public TaskState State { get; init; }
-
-    /// <summary>When the state was observed, by the clock of the observer.</summary>
-    [Key(1)] public DateTimeOffset Timestamp { get; init; }
-
-    /// <summary>What is going on, in words.</summary>
-    [Key(2)] public string Message { get; init; } = "";
-
-    /// <summary>Why it is stuck or failed; empty when all is well.</summary>
-    [Key(3)] public string Error { get; init; } = "";
-
-    [Key(4)] public ContainerStatus? Container { get; init; }
-
-    /// <summary>Host-mode ports with the numbers that are really bound.</summary>
-    [Key(5)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
-
-    /// <summary>What its users should know though it is well: which image it got. Empty for nothing.</summary>
-    [Key(6)] public string Notice { get; init; } = "";
-
-    /// <summary>Null unless the service has a domain without a declared port, and the node has found ports.</summary>
-    [Key(7)] public DetectedPorts? Detected { get; init; }
-
-    /// <summary>In the order of <see cref="PodSpec.Containers"/>.</summary>
-    [Key(8)] public ImmutableArray<PodContainerStatus> Containers { get; init; } = [];
-
-    /// <summary>Stays in every later status, including the last one.</summary>
-    [Key(9)] public SuspensionStatus? Suspension { get; init; }
-
-    /// <summary>Exits of the main container that led to an <see cref="Assignment.InPlaceRestart"/>.</summary>
-    [Key(10)] public int Restarts { get; init; }
-
-    /// <summary>The paths of <c>VOLUME</c> instructions that no mount covers, while the task runs.</summary>
-    [Key(11)] public ImmutableArray<string> ImageVolumes { get; init; } = [];
-
-    /// <summary>From a suspension, or an exit before a restart in place, until the task is ready again.</summary>
-    [Key(12)] public bool IsRestarting { get; init; }
-
-    /// <summary>The task passes its role probe. Several tasks may, and the report of a lost node is outdated.</summary>
-    [Key(13)] public bool IsPrimary { get; init; }
-
-    /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
-    public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
-
-    /// <summary>
-    /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
-    /// </summary>
-    public bool Serves => State == TaskState.Running && Error.Length == 0;
-}
-
-/// <summary>The runtime's side of a task.</summary>
-[MessagePackObject]
-public sealed record ContainerStatus
-{
-    /// <summary>Docker: 64 hex characters. Processes: the task id.</summary>
-    [Key(0)] public string ContainerId { get; init; } = "";
-
-    /// <summary>0 when not running or not known.</summary>
-    [Key(1)] public int Pid { get; init; }
-
-    /// <summary>null while it runs, and when the exit code cannot be known.</summary>
-    [Key(2)] public int? ExitCode { get; init; }
-}
 
 /// <summary>What was chosen for one task among that which its node has.</summary>
 [MessagePackObject]

@@ -32,34 +32,32 @@ internal static class MapDifference
     }
 
     /// <summary>Reads a map in order, a page at a time.</summary>
-    private sealed class Reader<T> where T : class
+    private sealed class Reader<T>(Page<T>? root) where T : class
     {
-        /// <summary>What was not read yet, the next one on top.</summary>
-        private readonly Stack<Page<T>> _open = new();
+        /// <summary>The positions in the ancestors of <see cref="_branch"/>.</summary>
+        private readonly Stack<(Branch<T>? Branch, int Slot)> _path = new();
+
+        /// <summary>The first unread page: the root, or a slot of <see cref="_branch"/>. Null at the end.</summary>
+        private Page<T>? _next = root;
+        private Branch<T>? _branch;
+        private int _slot;
         private Leaf<T>? _leaf;
         private int _at;
 
-        public Reader(Page<T>? root)
-        {
-            if (root is not null)
-                _open.Push(root);
-        }
+        public string Key => _leaf!.Slots.KeyAt(_at).Text;
 
-        public string Key => _leaf!.Slots.Items[_at].Key;
-
-        public T Value => _leaf!.Slots.Items[_at].Value;
+        public T Value => _leaf!.Slots.ValueAt(_at);
 
         /// <summary>Both are between two pages: what comes next is left out if it is the same, else opened.</summary>
         /// <returns>false when there are values to read</returns>
         public bool TrySkipWith(Reader<T> other)
         {
-            if (_leaf is not null || other._leaf is not null
-                || !_open.TryPeek(out var mine) || !other._open.TryPeek(out var others))
+            if (_leaf is not null || other._leaf is not null || _next is null || other._next is null)
                 return false;
-            if (ReferenceEquals(mine, others))
+            if (ReferenceEquals(_next, other._next))
             {
-                _open.Pop();
-                other._open.Pop();
+                Advance();
+                other.Advance();
                 return true;
             }
             var (opened, otherOpened) = (TryOpenBranch(), other.TryOpenBranch());
@@ -74,9 +72,10 @@ internal static class MapDifference
             while (TryOpenBranch())
             {
             }
-            if (!_open.TryPop(out var page))
+            if (_next is null)
                 return false;
-            (_leaf, _at) = ((Leaf<T>)page, 0);
+            (_leaf, _at) = ((Leaf<T>)_next, 0);
+            Advance();
             return true;
         }
 
@@ -88,12 +87,19 @@ internal static class MapDifference
 
         private bool TryOpenBranch()
         {
-            if (!_open.TryPeek(out var page) || page is not Branch<T> branch)
+            if (_next is not Branch<T> branch)
                 return false;
-            _open.Pop();
-            for (var i = branch.Count - 1; i >= 0; i--)
-                _open.Push(branch.Slots.Items[i].Value);
+            _path.Push((_branch, _slot));
+            (_branch, _slot) = (branch, -1);
+            Advance();
             return true;
+        }
+
+        private void Advance()
+        {
+            while (_branch is not null && ++_slot == _branch.Count)
+                (_branch, _slot) = _path.Pop();
+            _next = _branch?.Slots.ValueAt(_slot);
         }
     }
 }

@@ -19,23 +19,15 @@ internal readonly struct SortKey
         Head = HeadOf(text);
     }
 
-    private SortKey(string text, ulong head)
-    {
-        Text = text;
-        Head = head;
-    }
-
     public string Text { get; }
 
     /// <summary>Never greater than the head of a key that sorts behind this one.</summary>
     public ulong Head { get; }
 
-    public static SortKey Stored(string text, ulong head) => new(text, head);
-
     /// <summary>Ordinal order.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static int Compare(ulong head, string text, in SortKey key) =>
-        head != key.Head ? head.CompareTo(key.Head) : string.CompareOrdinal(text, key.Text);
+    public bool IsBefore(in SortKey other) =>
+        Head != other.Head ? Head < other.Head : string.CompareOrdinal(Text, other.Text) < 0;
 
     private static ulong HeadOf(string text)
     {

@@ -35,8 +35,8 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         {
             foreach (var leaf in Leaves())
                 for (var i = 0; i < leaf.Slots.Count; i++)
-                    if (Shows(leaf.Slots.Items[i].Value))
-                        yield return leaf.Slots.Items[i].Key;
+                    if (Shows(leaf.Slots.ValueAt(i)))
+                        yield return leaf.Slots.KeyAt(i).Text;
         }
     }
 
@@ -46,8 +46,8 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         {
             foreach (var leaf in Leaves())
                 for (var i = 0; i < leaf.Slots.Count; i++)
-                    if (Shows(leaf.Slots.Items[i].Value))
-                        yield return leaf.Slots.Items[i].Value;
+                    if (Shows(leaf.Slots.ValueAt(i)))
+                        yield return leaf.Slots.ValueAt(i);
         }
     }
 
@@ -89,17 +89,17 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
             if (page is Branch<T> branch)
             {
                 for (var i = branch.Count - 1; i >= (isFirst ? branch.SlotFor(new SortKey(prefix)) : 0); i--)
-                    open.Push(branch.Slots.Items[i].Value);
+                    open.Push(branch.Slots.ValueAt(i));
                 continue;
             }
             var slots = ((Leaf<T>)page).Slots;
             for (var i = isFirst ? Math.Max(slots.Find(new SortKey(prefix)), ~slots.Find(new SortKey(prefix))) : 0;
                 i < slots.Count; i++)
             {
-                if (!slots.Items[i].Key.StartsWith(prefix, StringComparison.Ordinal))
+                if (!slots.KeyAt(i).Text.StartsWith(prefix, StringComparison.Ordinal))
                     yield break;
-                if (Shows(slots.Items[i].Value))
-                    yield return KeyValuePair.Create(slots.Items[i].Key, slots.Items[i].Value);
+                if (Shows(slots.ValueAt(i)))
+                    yield return KeyValuePair.Create(slots.KeyAt(i).Text, slots.ValueAt(i));
             }
             isFirst = false;
         }
@@ -109,8 +109,8 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     {
         foreach (var leaf in Leaves())
             for (var i = 0; i < leaf.Slots.Count; i++)
-                if (Shows(leaf.Slots.Items[i].Value))
-                    yield return KeyValuePair.Create(leaf.Slots.Items[i].Key, leaf.Slots.Items[i].Value);
+                if (Shows(leaf.Slots.ValueAt(i)))
+                    yield return KeyValuePair.Create(leaf.Slots.KeyAt(i).Text, leaf.Slots.ValueAt(i));
     }
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
@@ -118,10 +118,10 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     internal static bool TryFind(Page<T>? page, in SortKey key, [MaybeNullWhen(false)] out T value)
     {
         while (page is Branch<T> branch)
-            page = branch.Slots.Items[branch.SlotFor(key)].Value;
+            page = branch.Slots.ValueAt(branch.SlotFor(key));
         if (page is Leaf<T> leaf && leaf.Slots.Find(key) is >= 0 and var at)
         {
-            value = leaf.Slots.Items[at].Value;
+            value = leaf.Slots.ValueAt(at);
             return true;
         }
         value = default;
@@ -146,6 +146,6 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
                 yield return leaf;
             else if (page is Branch<T> branch)
                 for (var i = branch.Count - 1; i >= 0; i--)
-                    open.Push(branch.Slots.Items[i].Value);
+                    open.Push(branch.Slots.ValueAt(i));
     }
 }

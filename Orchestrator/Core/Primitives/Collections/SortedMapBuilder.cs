@@ -50,7 +50,7 @@ public sealed class SortedMapBuilder<T>
         BeginChange();
         _root = Without(_root, sought);
         while (_root is Branch<T> { Count: 1 } branch)
-            _root = branch.Slots.Items[0].Value;
+            _root = branch.Slots.ValueAt(0);
         if (_root.Count == 0)
             _root = null;
         Count--;
@@ -75,7 +75,7 @@ public sealed class SortedMapBuilder<T>
         BeginChange();
         if (_root is null)
         {
-            var only = new Slots<T> { Items = new Slot<T>[1] };
+            var only = new Slots<T>(1);
             only.Insert(0, key, value);
             _root = new Leaf<T>(_owner!, only);
             Count = 1;
@@ -84,7 +84,7 @@ public sealed class SortedMapBuilder<T>
         _root = With(_root, key, value, out var second);
         if (second is null)
             return;
-        var slots = new Slots<Page<T>> { Items = new Slot<Page<T>>[2] };
+        var slots = new Slots<Page<T>>(2);
         slots.Insert(0, SeparatorOf(_root), _root);
         slots.Insert(1, SeparatorOf(second), second);
         _root = new Branch<T>(_owner!, slots);
@@ -98,10 +98,9 @@ public sealed class SortedMapBuilder<T>
         {
             var branch = Owned(shared);
             var at = branch.SlotFor(key);
-            ref var first = ref branch.Slots.Items[0];
-            if (at == 0 && SortKey.Compare(first.Head, first.Key, key) > 0)
-                (first.Head, first.Key) = (key.Head, key.Text);
-            branch.Slots.Items[at].Value = With(branch.Slots.Items[at].Value, key, value, out var split);
+            if (at == 0 && key.IsBefore(branch.Slots.KeyAt(0)))
+                branch.Slots.SetFirstKey(key);
+            branch.Slots.ValueAt(at) = With(branch.Slots.ValueAt(at), key, value, out var split);
             if (split is not null && Insert(ref branch.Slots, at + 1, SeparatorOf(split), split) is { } pages)
                 second = new Branch<T>(_owner!, pages);
             return branch;
@@ -110,8 +109,7 @@ public sealed class SortedMapBuilder<T>
         var place = leaf.Slots.Find(key);
         if (place >= 0)
         {
-            // The new key is a part of the new value, as a rule: the old one would be kept for the map alone.
-            (leaf.Slots.Items[place].Key, leaf.Slots.Items[place].Value) = (key.Text, value);
+            leaf.Slots.ValueAt(place) = value;
             return leaf;
         }
         Count++;
@@ -147,8 +145,8 @@ public sealed class SortedMapBuilder<T>
         }
         var branch = Owned((Branch<T>)page);
         var at = branch.SlotFor(key);
-        var child = Without(branch.Slots.Items[at].Value, key);
-        branch.Slots.Items[at].Value = child;
+        var child = Without(branch.Slots.ValueAt(at), key);
+        branch.Slots.ValueAt(at) = child;
         if (child.Count == 0)
             branch.Slots.RemoveAt(at);
         else if (child.Count < PageSize.Least)
@@ -161,29 +159,29 @@ public sealed class SortedMapBuilder<T>
     {
         if (at + 1 >= parent.Count)
             return;
-        ref var left = ref parent.Slots.Items[at];
-        var right = parent.Slots.Items[at + 1];
-        if (left.Value.Count + right.Value.Count > PageSize.Most)
+        ref var left = ref parent.Slots.ValueAt(at);
+        var right = parent.Slots.ValueAt(at + 1);
+        if (left.Count + right.Count > PageSize.Most)
             return;
-        if (left.Value is Leaf<T> leaf)
+        if (left is Leaf<T> leaf)
         {
             var joined = Owned(leaf);
-            joined.Slots.Append(((Leaf<T>)right.Value).Slots);
-            left.Value = joined;
+            joined.Slots.Append(((Leaf<T>)right).Slots);
+            left = joined;
         }
         else
         {
-            var joined = Owned((Branch<T>)left.Value);
-            joined.Slots.Append(((Branch<T>)right.Value).Slots);
-            left.Value = joined;
+            var joined = Owned((Branch<T>)left);
+            joined.Slots.Append(((Branch<T>)right).Slots);
+            left = joined;
         }
         parent.Slots.RemoveAt(at + 1);
     }
 
     private static SortKey SeparatorOf(Page<T> page) => page switch
     {
-        Leaf<T> leaf => SortKey.Stored(leaf.Slots.Items[0].Key, leaf.Slots.Items[0].Head),
-        Branch<T> branch => SortKey.Stored(branch.Slots.Items[0].Key, branch.Slots.Items[0].Head),
+        Leaf<T> leaf => leaf.Slots.KeyAt(0),
+        Branch<T> branch => branch.Slots.KeyAt(0),
         _ => throw new InvariantException("a page is a leaf or a branch"),
     };
 

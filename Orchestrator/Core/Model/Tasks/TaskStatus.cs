@@ -1,0 +1,114 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The observed state of a task.</summary>
+[MessagePackObject]
+public sealed record TaskStatus
+{
+    // Packed like ServiceTask.
+    private readonly long _ticks;
+    private readonly RareFields _rare = RareFields.None;
+
+    [Key(0)] public TaskState State { get; init; }
+
+    /// <summary>When the state was observed, by the clock of the observer.</summary>
+    [Key(1)] public DateTimeOffset Timestamp { get => new(_ticks, TimeSpan.Zero); init => _ticks = value.UtcTicks; }
+
+    /// <summary>What is going on, in words.</summary>
+    [Key(2)] public string Message { get; init; } = "";
+
+    /// <summary>Why it is stuck or failed; empty when all is well.</summary>
+    [Key(3)] public string Error
+    {
+        get => _rare.Error;
+        init => _rare = value == Error ? _rare : _rare with { Error = value };
+    }
+
+    [Key(4)] public ContainerStatus? Container { get; init; }
+
+    /// <summary>Host-mode ports with the numbers that are really bound.</summary>
+    [Key(5)] public ImmutableArray<PortConfig> Ports
+    {
+        get => _rare.Ports;
+        init => _rare = value == Ports ? _rare : _rare with { Ports = value };
+    }
+
+    /// <summary>What its users should know though it is well: which image it got. Empty for nothing.</summary>
+    [Key(6)] public string Notice
+    {
+        get => _rare.Notice;
+        init => _rare = value == Notice ? _rare : _rare with { Notice = value };
+    }
+
+    /// <summary>Null unless the service has a domain without a declared port, and the node has found ports.</summary>
+    [Key(7)] public DetectedPorts? Detected
+    {
+        get => _rare.Detected;
+        init => _rare = value == Detected ? _rare : _rare with { Detected = value };
+    }
+
+    /// <summary>In the order of <see cref="PodSpec.Containers"/>.</summary>
+    [Key(8)] public ImmutableArray<PodContainerStatus> Containers
+    {
+        get => _rare.Containers;
+        init => _rare = value == Containers ? _rare : _rare with { Containers = value };
+    }
+
+    /// <summary>Stays in every later status, including the last one.</summary>
+    [Key(9)] public SuspensionStatus? Suspension
+    {
+        get => _rare.Suspension;
+        init => _rare = value == Suspension ? _rare : _rare with { Suspension = value };
+    }
+
+    /// <summary>Exits of the main container that led to an <see cref="Assignment.InPlaceRestart"/>.</summary>
+    [Key(10)] public int Restarts
+    {
+        get => _rare.Restarts;
+        init => _rare = value == Restarts ? _rare : _rare with { Restarts = value };
+    }
+
+    /// <summary>The paths of <c>VOLUME</c> instructions that no mount covers, while the task runs.</summary>
+    [Key(11)] public ImmutableArray<string> ImageVolumes
+    {
+        get => _rare.ImageVolumes;
+        init => _rare = value == ImageVolumes ? _rare : _rare with { ImageVolumes = value };
+    }
+
+    /// <summary>From a suspension, or an exit before a restart in place, until the task is ready again.</summary>
+    [Key(12)] public bool IsRestarting { get; init; }
+
+    /// <summary>The task passes its role probe. Several tasks may, and the report of a lost node is outdated.</summary>
+    [Key(13)] public bool IsPrimary { get; init; }
+
+    /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
+    public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
+
+    /// <summary>
+    /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
+    /// </summary>
+    public bool Serves => State == TaskState.Running && Error.Length == 0;
+
+    private sealed record RareFields(
+        string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
+        ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
+        ImmutableArray<string> ImageVolumes)
+    {
+        public static readonly RareFields None = new("", [], "", null, [], null, 0, []);
+    }
+}
+
+/// <summary>The runtime's side of a task.</summary>
+[MessagePackObject]
+public sealed record ContainerStatus
+{
+    /// <summary>Docker: 64 hex characters. Processes: the task id.</summary>
+    [Key(0)] public string ContainerId { get; init; } = "";
+
+    /// <summary>0 when not running or not known.</summary>
+    [Key(1)] public int Pid { get; init; }
+
+    /// <summary>null while it runs, and when the exit code cannot be known.</summary>
+    [Key(2)] public int? ExitCode { get; init; }
+}

@@ -1,0 +1,118 @@
+namespace Orchestrator.Core.Primitives.Collections;
+
+/// <summary>The keys and values of a page, in key order.</summary>
+/// <remarks>
+/// A copy shares the keys, two thirds of the bytes, until it changes one. Most changes only replace a value, and the
+/// pages of a large map live long enough for the garbage collector to move each of them twice.
+/// </remarks>
+internal struct Slots<TValue>(int capacity)
+{
+    private SortKey[] _keys = new SortKey[capacity];
+    private Cell[] _values = new Cell[capacity];
+    private bool _sharesKeys;
+
+    public int Count { get; private set; }
+
+    public readonly ref readonly SortKey KeyAt(int at) => ref _keys[at];
+
+    public readonly ref TValue ValueAt(int at) => ref _values[at].Value;
+
+    /// <summary>Where the key is, or the complement of where it belongs.</summary>
+    public readonly int Find(in SortKey key)
+    {
+        // Pages of a large map are seldom cached. This scan loads their cache lines in parallel, where a binary search
+        // would wait for each in turn. Only the slots with the key's head remain to be searched.
+        var keys = new ReadOnlySpan<SortKey>(_keys, 0, Count);
+        var (low, high, head) = (0, -1, key.Head);
+        foreach (ref readonly var stored in keys)
+        {
+            low += stored.Head < head ? 1 : 0;
+            high += stored.Head <= head ? 1 : 0;
+        }
+        while (low <= high)
+        {
+            var middle = (low + high) >> 1;
+            var order = string.CompareOrdinal(keys[middle].Text, key.Text);
+            if (order == 0)
+                return middle;
+            if (order < 0)
+                low = middle + 1;
+            else
+                high = middle - 1;
+        }
+        return ~low;
+    }
+
+    /// <summary>The original must not change afterwards.</summary>
+    public readonly Slots<TValue> Copy() => this with
+    {
+        _values = _values.AsSpan(0, Count).ToArray(), _sharesKeys = true,
+    };
+
+    public void SetFirstKey(in SortKey key)
+    {
+        Reserve(Count);
+        _keys[0] = key;
+    }
+
+    public void Insert(int at, in SortKey key, TValue value)
+    {
+        Reserve(Count + 1);
+        Array.Copy(_keys, at, _keys, at + 1, Count - at);
+        Array.Copy(_values, at, _values, at + 1, Count - at);
+        (_keys[at], _values[at].Value) = (key, value);
+        Count++;
+    }
+
+    public void RemoveAt(int at)
+    {
+        Reserve(Count);
+        Count--;
+        Array.Copy(_keys, at + 1, _keys, at, Count - at);
+        Array.Copy(_values, at + 1, _values, at, Count - at);
+        (_keys[Count], _values[Count]) = (default, default);
+    }
+
+    /// <summary>Moves the slots from that position on to new slots.</summary>
+    public Slots<TValue> CutAt(int at)
+    {
+        var second = Slice(at, Count - at);
+        if (at < Count)
+            this = Slice(0, at);
+        return second;
+    }
+
+    public void Append(in Slots<TValue> more)
+    {
+        Reserve(Count + more.Count);
+        Array.Copy(more._keys, 0, _keys, Count, more.Count);
+        Array.Copy(more._values, 0, _values, Count, more.Count);
+        Count += more.Count;
+    }
+
+    private readonly Slots<TValue> Slice(int from, int count)
+    {
+        // An empty part begins a page for keys that arrive in order, and these will fill it.
+        var slice = new Slots<TValue>(count == 0 ? PageSize.Most : count + 1) { Count = count };
+        Array.Copy(_keys, from, slice._keys, 0, count);
+        Array.Copy(_values, from, slice._values, 0, count);
+        return slice;
+    }
+
+    /// <summary>Makes the keys writable. A copy usually changes only once, so it gets no spare capacity.</summary>
+    private void Reserve(int count)
+    {
+        if (!_sharesKeys && count <= _keys.Length)
+            return;
+        var keys = new SortKey[_sharesKeys ? count : Math.Clamp(2 * Count, count, PageSize.Most)];
+        Array.Copy(_keys, keys, Count);
+        Array.Resize(ref _values, keys.Length);
+        (_keys, _sharesKeys) = (keys, false);
+    }
+
+    /// <summary>An array of structs needs no type check when an element is written.</summary>
+    private struct Cell
+    {
+        public TValue Value;
+    }
+}
