@@ -85,6 +85,24 @@ public sealed class SessionTests
     }
 
     [Test]
+    public async Task An_idle_session_keeps_no_old_state_in_memory(CancellationToken ct)
+    {
+        var service = manager.AddService();
+        await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
+        manager.AddTask(service, node.NodeId);
+        await agent.ReceiveAsync<AssignmentSet>(ct);
+        var sent = await Task.Run(() => new WeakReference(manager.State), ct);
+
+        manager.AddService("other");
+
+        await Eventually.True("the state that the session last sent is collected", () =>
+        {
+            GC.Collect();
+            return !sent.IsAlive;
+        }, pauseMs: 200);
+    }
+
+    [Test]
     public async Task A_new_description_is_written(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);

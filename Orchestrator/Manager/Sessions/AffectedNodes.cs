@@ -6,8 +6,9 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>Whose session has something to send after a change of the state. Pure.</summary>
 internal static class AffectedNodes
 {
+    /// <param name="onNewTask">receives the node of each new task that replaces none, instead of the result</param>
     /// <returns>null = every node</returns>
-    public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change)
+    public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change, Action<NodeId>? onNewTask = null)
     {
         // With a higher level the nodes' rows may say more.
         if (change.Keys is not { } keys || before.Level != change.Snapshot.Level)
@@ -37,8 +38,11 @@ internal static class AffectedNodes
                     nodes.UnionWith(
                         change.Snapshot.TasksOf(new(key.Key)).Values.Select(task => task.NodeId).OfType<NodeId>());
                     break;
-                case Table.Tasks when NodeOf(before, change.Snapshot, key.Key) is { } node:
-                    nodes.Add(node);
+                case Table.Tasks when NodeOf(before, change.Snapshot, key.Key, out var isNew) is { } node:
+                    if (isNew && onNewTask is not null)
+                        onNewTask(node);
+                    else
+                        nodes.Add(node);
                     break;
             }
         }
@@ -63,9 +67,10 @@ internal static class AffectedNodes
 
     // The echo of an agent's own report concerns nobody. A desired state never comes back to an earlier one,
     // so comparing states some changes apart misses nothing.
-    private static NodeId? NodeOf(StateSnapshot before, StateSnapshot after, string id)
+    private static NodeId? NodeOf(StateSnapshot before, StateSnapshot after, string id, out bool isNew)
     {
         var (old, now) = (before.Task(new TaskId(id)), after.Task(new TaskId(id)));
+        isNew = old?.NodeId is null && now is { Restart: null, Desired: <= TaskState.Complete };
         var unchanged = old is not null && now is not null
             && old.Desired == now.Desired && old.Suspension == now.Suspension && old.StartsAfter == now.StartsAfter
             && AssignmentDiff.IsAssigned(old) == AssignmentDiff.IsAssigned(now);

@@ -70,26 +70,29 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         {
             await WriteNodeAsync(ct);
             await SendSettingsAsync(ct);
-            // Of one table, so that a node knows the networks of the tasks that it gets.
-            var table = context.Table;
-
-            // One that still calls the node lost has no ways to its tasks. The next one is there in a moment.
-            if (table.State.Node(session.Node) is not { IsDown: true })
-            {
-                await SendNetworksAsync(table, ct);
-                await SendFilesAsync(table.State, ct);
-                await SendTokensAsync(table.State, ct);
-                await SendAssignmentsAsync(table.State, ct);
-                await SendProvidedAsync(secrets, table.State, ct);
-                if (_volumes.Next(table.State, Volatile.Read(ref _description)) is { } volumes)
-                    await session.Outbound.Writer.WriteAsync(volumes, ct);
-                if (_plugins.Next(table.State, Volatile.Read(ref _description).Abilities) is { } plugins)
-                    await session.Outbound.Writer.WriteAsync(plugins, ct);
-            }
+            await SendStateAsync(context.Table, secrets, ct);
             await using var renewal = _tokens.WakeAtRenewal(context.Outside.Time, session.Nudge);
             await session.NudgedAsync(ct);
         }
         await SayRemovedAsync(ct);
+    }
+
+    /// <summary>A separate method, so that a waiting session does not keep an old state in memory.</summary>
+    /// <param name="table">the source of all messages, so that a node knows the networks of its tasks</param>
+    private async Task SendStateAsync(RouteTable table, SessionSecrets secrets, CancellationToken ct)
+    {
+        // A table in which the node is still down has no routes to its tasks. The next table follows shortly.
+        if (table.State.Node(session.Node) is { IsDown: true })
+            return;
+        await SendNetworksAsync(table, ct);
+        await SendFilesAsync(table.State, ct);
+        await SendTokensAsync(table.State, ct);
+        await SendAssignmentsAsync(table.State, ct);
+        await SendProvidedAsync(secrets, table.State, ct);
+        if (_volumes.Next(table.State, Volatile.Read(ref _description)) is { } volumes)
+            await session.Outbound.Writer.WriteAsync(volumes, ct);
+        if (_plugins.Next(table.State, Volatile.Read(ref _description).Abilities) is { } plugins)
+            await session.Outbound.Writer.WriteAsync(plugins, ct);
     }
 
     private async Task WaitForHelloAsync(CancellationToken ct)

@@ -24,10 +24,11 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
     public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool knowsDrivers = false)
     {
         var tasks = state.TasksOn(node);
-        if (ReferenceEquals(tasks, _tasks))
+        if (ReferenceEquals(tasks, _tasks) || (_known.IsEmpty && state.Secrets.IsEmpty && state.Configs.IsEmpty))
             return [];
         _tasks = tasks;
-        var needed = tasks.Values.Where(MayRead).SelectMany(task => ServiceFiles.Of(state, state.SpecOf(task)))
+        var needed = tasks.Values.Where(MayRead).Select(state.SpecOf).Where(spec => spec.Template.NamesFiles())
+            .SelectMany(spec => ServiceFiles.Of(state, spec))
             .Where(file => knowsDrivers || file.Driver is null).DistinctBy(file => file.Id).ToList();
         var removed = _known.Except(needed.Select(file => file.Id));
         var missing = needed.Where(file => !_known.Contains(file.Id)).ToList();

@@ -1,0 +1,74 @@
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>
+/// Batches new tasks while a large cluster grows for a long time. Tasks are spread over the nodes, so each would
+/// otherwise need its own assignment, status report and receipt, which cost more than placing and storing it.
+/// </summary>
+/// <remarks>
+/// This limits messages, not tasks: a session that is woken, for any reason, sends all that its node lacks.
+/// </remarks>
+internal sealed class AssignmentPacer(TimeProvider time)
+{
+    /// <summary>Messages sent without delay: enough for a task on every node of a very large cluster.</summary>
+    public const int Burst = 10_000;
+
+    public const int MessagesPerSecond = 500;
+
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(10);
+
+    /// <summary>After this time without a new task, waiting would not fill the messages any further.</summary>
+    public static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private readonly TokenBucket _budget = new(Burst, MessagesPerSecond, time);
+    private readonly Signal _added = new(time);
+    private readonly Queue<(NodeId Node, long Since)> _queue = new();
+    private readonly HashSet<NodeId> _queued = [];
+    private long _lastAdded;
+
+    /// <summary>The node has a new task. From any thread.</summary>
+    public void Add(NodeId node)
+    {
+        lock (_gate)
+        {
+            _lastAdded = time.GetTimestamp();
+            if (!_queued.Add(node))
+                return;
+            _queue.Enqueue((node, _lastAdded));
+        }
+        _added.Set();
+    }
+
+    public async Task RunAsync(SessionTable sessions, CancellationToken ct)
+    {
+        while (true)
+        {
+            await sessions.NudgeInBatchesAsync(TakeDue(out var isLimited));
+            if (isLimited)
+                await Task.Delay(Interval, time, ct);
+            else
+                await _added.WaitAsync(ct);
+        }
+    }
+
+    /// <summary>The nodes to wake now, in the order of arrival.</summary>
+    /// <param name="isLimited">other nodes must keep waiting</param>
+    public List<NodeId> TakeDue(out bool isLimited)
+    {
+        var due = new List<NodeId>();
+        lock (_gate)
+        {
+            var isQuiet = time.GetElapsedTime(_lastAdded) >= QuietPeriod;
+            while (_queue.TryPeek(out var next)
+                && (_budget.TryTake() || isQuiet || time.GetElapsedTime(next.Since) >= MaxDelay))
+            {
+                _queued.Remove(_queue.Dequeue().Node);
+                due.Add(next.Node);
+            }
+            isLimited = _queue.Count > 0;
+        }
+        return due;
+    }
+}
