@@ -19,6 +19,7 @@ public sealed class Dispatcher
     private readonly SessionsContext _shared;
     private readonly LivenessLoop _liveness;
     private readonly DataPathMonitor _dataPaths;
+    private readonly AssignmentPacer _pacer;
     private readonly ILogger _logger;
     private readonly Signal _spread;
     private readonly Signal _handover;
@@ -29,6 +30,7 @@ public sealed class Dispatcher
     {
         _context = context;
         _logger = logger;
+        _pacer = new AssignmentPacer(context.Time);
         _spread = new Signal(context.Time);
         _handover = new Signal(context.Time);
         var sessions = new SessionTable(context.Time);
@@ -68,6 +70,7 @@ public sealed class Dispatcher
             WatchAsync(first, life.Token), SpreadAsync(first.Routes, life.Token), _shared.Held.RunAsync(life.Token),
             _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token), ExpireHandoversAsync(life.Token),
             _dataPaths.RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
+            _pacer.RunAsync(_shared.Sessions, life.Token),
         ];
         try
         {
@@ -132,7 +135,7 @@ public sealed class Dispatcher
                 _dataPaths.NodesChanged();
             }
             await _shared.Sessions.NudgeInBatchesAsync(
-                AffectedNodes.Of(before.State, change) ?? _shared.Sessions.Nodes);
+                AffectedNodes.Of(before.State, change, _pacer.Add) ?? _shared.Sessions.Nodes);
             before = next;
         }
     }
