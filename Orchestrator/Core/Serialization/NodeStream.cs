@@ -18,6 +18,10 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
 {
     private const int HeaderBytes = 4;
     private const int MaxChunkBytes = (256 * 1024) - HeaderBytes;
+
+    /// <summary>Above this size, a separate write of the header costs less than a copy of the data.</summary>
+    private const int MaxCopiedBytes = (128 * 1024) - HeaderBytes;
+
     private const string Reset = "the stream was reset";
 
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -139,12 +143,15 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
     private async ValueTask SendAsync(ReadOnlyMemory<byte> data, CancellationToken ct)
     {
         ObjectDisposedException.ThrowIf(Disposed.IsCompleted, this);
-        var chunk = ArrayPool<byte>.Shared.Rent(HeaderBytes + data.Length);
+        var copied = data.Length <= MaxCopiedBytes ? data.Length : 0;
+        var chunk = ArrayPool<byte>.Shared.Rent(HeaderBytes + copied);
         BinaryPrimitives.WriteInt32BigEndian(chunk, data.Length);
-        data.CopyTo(chunk.AsMemory(HeaderBytes));
+        data[..copied].CopyTo(chunk.AsMemory(HeaderBytes));
         try
         {
-            await transport.WriteAsync(chunk.AsMemory(0, HeaderBytes + data.Length), ct);
+            await transport.WriteAsync(chunk.AsMemory(0, HeaderBytes + copied), ct);
+            if (copied < data.Length)
+                await transport.WriteAsync(data, ct);
             await transport.FlushAsync(ct);
         }
         catch (Exception e) when (IsTransportFailure(e, ct))

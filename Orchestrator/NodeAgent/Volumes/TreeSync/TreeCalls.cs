@@ -103,6 +103,14 @@ internal static class TreeCalls
     public static void CreateDirectory(SafeFileHandle parent, string name) =>
         Check(LibC.mkdirat(Number(parent), Bytes(name), TreeStatus.OwnerAccess), "create the directory");
 
+    /// <returns>a new regular file, open for writing; null if the name exists, even as a dangling link</returns>
+    public static SafeFileHandle? TryCreateFile(SafeFileHandle parent, string name)
+    {
+        const int Flags = LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL | LibC.O_CLOEXEC;
+        var descriptor = LibC.openat(Number(parent), Bytes(name), Flags, TreeStatus.OwnerAccess);
+        return descriptor < 0 && Errno.Last == Errno.EEXIST ? null : Handle(descriptor, "create the file");
+    }
+
     /// <summary>Creates an empty regular file, a FIFO, a socket or a device.</summary>
     public static void CreateNode(SafeFileHandle parent, string name, uint type, ulong device) =>
         Check(LibC.mknodat(Number(parent), Bytes(name), type | TreeStatus.OwnerAccess, device), "create the file");
@@ -130,12 +138,16 @@ internal static class TreeCalls
             LibC.AT_FDCWD, PathOf(file), [accessed.Seconds, accessed.Nanos, modified.Seconds, modified.Nanos], 0),
         "set the times");
 
-    public static string[] ListAttributes(SafeFileHandle file, Span<byte> buffer) =>
-        LibC.listxattr(PathOf(file), buffer, buffer.Length) is var length
-        && length < 0 && Errno.Last == Errno.EOPNOTSUPP
-            ? []
-            : Encoding.Latin1.GetString(buffer[..Check(length, "list the extended attributes")])
-                .Split('\0', StringSplitOptions.RemoveEmptyEntries);
+    public static string[] ListAttributes(SafeFileHandle file, Span<byte> buffer)
+    {
+        // The size first: most files have no attributes, and the kernel allocates a buffer as large as the given one.
+        var length = LibC.listxattr(PathOf(file), buffer, 0);
+        if (length == 0 || (length < 0 && Errno.Last == Errno.EOPNOTSUPP))
+            return [];
+        length = LibC.listxattr(PathOf(file), buffer, buffer.Length);
+        return Encoding.Latin1.GetString(buffer[..Check(length, "list the extended attributes")])
+            .Split('\0', StringSplitOptions.RemoveEmptyEntries);
+    }
 
     /// <returns>null if the attribute was removed meanwhile</returns>
     public static byte[]? GetAttribute(SafeFileHandle file, string name, Span<byte> buffer) =>

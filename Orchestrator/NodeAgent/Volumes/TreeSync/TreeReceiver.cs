@@ -71,12 +71,10 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
                 Delete(parent, name, _path.Count);
                 break;
             case TreeOperation.Create:
-                Delete(parent, name, _path.Count);
-                TreeCalls.CreateNode(parent, name, TreeStatus.RegularFile, 0);
-                ApplyFile(parent, name);
+                CreateFile(parent, name);
                 break;
             case TreeOperation.Patch:
-                ApplyFile(parent, name);
+                PatchFile(parent, name);
                 break;
             case TreeOperation.Special:
                 ApplySpecial(parent, name);
@@ -89,11 +87,30 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         }
     }
 
-    private void ApplyFile(SafeFileHandle parent, string name)
+    private void CreateFile(SafeFileHandle parent, string name)
+    {
+        using var content = TreeCalls.TryCreateFile(parent, name);
+        if (content is null)
+        {
+            Delete(parent, name, _path.Count);
+            TreeCalls.CreateNode(parent, name, TreeStatus.RegularFile, 0);
+            PatchFile(parent, name);
+            return;
+        }
+        GrantAccess(content); // a default ACL may have narrowed the mode
+        ApplyContent(content);
+    }
+
+    private void PatchFile(SafeFileHandle parent, string name)
     {
         using var file = Open(parent, name, TreeStatus.RegularFile);
         GrantAccess(file);
         using var content = TreeCalls.OpenForWriting(file);
+        ApplyContent(content);
+    }
+
+    private void ApplyContent(SafeFileHandle content)
+    {
         var dirtyBytes = 0;
         while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
         {
@@ -120,9 +137,9 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
             dirtyBytes = 0;
         }
         var size = input.ReadInt64();
-        if (size != TreeCalls.StatusOf(file).Stamp.Size)
+        if (size != TreeCalls.StatusOf(content).Stamp.Size)
             RandomAccess.SetLength(content, size);
-        TreeMetadata.Apply(input, file, _buffer);
+        TreeMetadata.Apply(input, content, _buffer);
         // Small files are left to the flush, which merges their writes.
         if (dirtyBytes > TreeWire.BlockBytes)
             TreeCalls.BeginWriteBack(content);
