@@ -1,4 +1,5 @@
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
 using Orchestrator.NodeAgent.Volumes.Moves;
 
 namespace Orchestrator.Tests.Unit.Volumes;

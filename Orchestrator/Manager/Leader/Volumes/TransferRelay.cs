@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Leader.Volumes;
 

@@ -1,5 +1,6 @@
 using Orchestrator.Core.Primitives.Tunnels;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 

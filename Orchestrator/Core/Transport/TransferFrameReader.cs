@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using MessagePack;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Serialization;
 
-namespace Orchestrator.Core.Serialization;
+namespace Orchestrator.Core.Transport;
 
 /// <summary>
 /// Reads the frames of a volume transfer in the format of <see cref="FrameStream"/>. It reads ahead and does not copy
