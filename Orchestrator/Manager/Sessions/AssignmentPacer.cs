@@ -12,12 +12,15 @@ internal sealed class AssignmentPacer(TimeProvider time)
     /// <summary>Messages sent without delay: enough for a task on every node of a very large cluster.</summary>
     public const int Burst = 10_000;
 
-    public const int MessagesPerSecond = 500;
+    public const int MessagesPerSecond = 250;
 
-    public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(15);
 
-    /// <summary>After this time without a new task, waiting would not fill the messages any further.</summary>
-    public static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// After this time without a new task, waiting would not fill the messages any further. It must exceed the gaps
+    /// between the placements of an overloaded leader, or the unbatched messages would keep it overloaded.
+    /// </summary>
+    public static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
