@@ -27,9 +27,9 @@ public static class RecordSerializer
 
     public static byte[] Serialize<T>(T value)
     {
-        var output = new ArrayBufferWriter<byte>();
+        using var output = new PooledWriter();
         Serialize(output, value);
-        return output.WrittenSpan.ToArray();
+        return output.ToArray();
     }
 
     /// <exception cref="InvalidDataException">the bytes are not exactly one value of this type</exception>

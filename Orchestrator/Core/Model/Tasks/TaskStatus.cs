@@ -31,7 +31,7 @@ public sealed record TaskStatus
     [Key(5)] public ImmutableArray<PortConfig> Ports
     {
         get => _rare.Ports;
-        init => _rare = value == Ports ? _rare : _rare with { Ports = value };
+        init => _rare = IsSame(value, Ports) ? _rare : _rare with { Ports = value };
     }
 
     /// <summary>What its users should know though it is well: which image it got. Empty for nothing.</summary>
@@ -52,7 +52,7 @@ public sealed record TaskStatus
     [Key(8)] public ImmutableArray<PodContainerStatus> Containers
     {
         get => _rare.Containers;
-        init => _rare = value == Containers ? _rare : _rare with { Containers = value };
+        init => _rare = IsSame(value, Containers) ? _rare : _rare with { Containers = value };
     }
 
     /// <summary>Stays in every later status, including the last one.</summary>
@@ -73,7 +73,7 @@ public sealed record TaskStatus
     [Key(11)] public ImmutableArray<string> ImageVolumes
     {
         get => _rare.ImageVolumes;
-        init => _rare = value == ImageVolumes ? _rare : _rare with { ImageVolumes = value };
+        init => _rare = IsSame(value, ImageVolumes) ? _rare : _rare with { ImageVolumes = value };
     }
 
     /// <summary>From a suspension, or an exit before a restart in place, until the task is ready again.</summary>
@@ -89,6 +89,10 @@ public sealed record TaskStatus
     /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
     /// </summary>
     public bool Serves => State == TaskState.Running && Error.Length == 0;
+
+    /// <summary>Arrays compare by reference, and there are several empty instances.</summary>
+    private static bool IsSame<T>(ImmutableArray<T> one, ImmutableArray<T> other) =>
+        one == other || (one.IsDefaultOrEmpty && other.IsDefaultOrEmpty);
 
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
