@@ -70,6 +70,33 @@ public sealed class GroupCommitTests
     }
 
     [Test]
+    public async Task A_leader_with_a_stalled_disk_steps_down_and_fails_its_waiting_proposals()
+    {
+        await using var group = await NodeGroup.StartAsync(3, options => options with
+        {
+            ProposalTimeout = TimeSpan.FromSeconds(3),
+        });
+        var leader = await group.LeaderAsync();
+        await group.ProposeAsync(leader, "the first makes the segment");
+        using var hold = new HeldFlush(group.Disks[leader.Id]);
+        var flushing = leader.ProposeAsync("in the flush");
+        await hold.Reached;
+        var waiting = leader.ProposeAsync("in the inbox");
+        await group.Followers(leader).First().ProposeAsync("forwarded").WaitAsync(Patience / 2);
+
+        // One election timeout to step down, the proposal timeout, and two ticks.
+        for (var tick = 0; tick < 20 + 60 + 2; tick++)
+        {
+            group.Pass(TimeSpan.FromMilliseconds(50));
+            foreach (var member in group.Members)
+                await member.TurnAsync();
+        }
+        Assert.That(leader.Status.Role, Is.Not.EqualTo(RaftRole.Leader));
+        foreach (var proposal in new[] { flushing, waiting })
+            Assert.That(async () => await proposal.WaitAsync(Patience / 2), Throws.TypeOf<ProposalException>());
+    }
+
+    [Test]
     public async Task A_full_inbox_makes_proposers_wait_and_they_can_give_up_there()
     {
         await using var node = await NodeBench.StartAsync(_options with { InboxCapacity = 1, MaxOutstanding = 2 }, _disk);

@@ -84,7 +84,12 @@ public sealed class RaftNodeAloneTests
     public async Task A_large_state_is_written_again_when_the_log_has_grown_by_a_good_part_of_it(
         int limitMegabytes, int tooFewMegabytes)
     {
-        var options = _options with { SnapshotEntries = 4, SnapshotBytes = limitMegabytes * 1024 * 1024 };
+        // After an election because of a slow flush, a command would be in the log twice.
+        var options = _options with
+        {
+            SnapshotEntries = 4, SnapshotBytes = limitMegabytes * 1024 * 1024,
+            Election = TimeSpan.FromMinutes(1), ProposalTimeout = TimeSpan.FromMinutes(3),
+        };
         await using var node = await NodeBench.StartAsync(options);
         await node.ProposeAsync(new string('x', 5 * 1024 * 1024));
         await ProposeUntilAsync(node, "a", () => node.Machine.Taken == 1);

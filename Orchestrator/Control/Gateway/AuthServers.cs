@@ -71,6 +71,9 @@ internal static class AuthServers
     /// <summary>The ids of the services at both ends of each address that resolves differently.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
     {
+        if (!RouteClaims.Owners(before, RouteClaims.OnForwardAuth).Any()
+            && !RouteClaims.Owners(after, RouteClaims.OnForwardAuth).Any())
+            return [];
         if (ReferenceEquals(before.Services, after.Services) && ReferenceEquals(before.Networks, after.Networks)
             && ReferenceEquals(before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames)))
         {

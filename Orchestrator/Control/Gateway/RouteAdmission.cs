@@ -18,7 +18,8 @@ internal static class RouteAdmission
     {
         var (spec, old) = (wanted.Spec, state.Unscoped.Service(wanted.Id));
         if ((GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
-            ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec) ?? DomainProblem(state, wanted, old)) is { } problem)
+            ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec)
+            ?? DomainProblem(state, wanted, old)) is { } problem)
             return new(problem);
         var gateway = GatewayPorts.PlacementOf(state);
         if (GatewayOptions.Domains.IsSet(spec) && !RouteIndex.HasRoutes(state)

@@ -51,12 +51,12 @@ internal sealed class ChangeHistory
         var start = _next;
         while (start > Math.Max(0, _next - Limit) && _ring[(start - 1) % Limit].Index > index)
             start--;
-        var seen = new HashSet<ChangedKey>();
-        var keys = ImmutableArray.CreateBuilder<ChangedKey>();
+        var seen = new HashSet<ChangedKey>((int)(_next - start));
+        var keys = ImmutableArray.CreateBuilder<ChangedKey>((int)(_next - start));
         for (; start < _next; start++)
             if (seen.Add(_ring[start % Limit].Key))
                 keys.Add(_ring[start % Limit].Key);
-        return keys.ToImmutable();
+        return keys.DrainToImmutable();
     }
 
     private record struct IndexedKey(ulong Index, ChangedKey Key);

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Traffic;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
@@ -20,7 +19,7 @@ internal static class FeatureIndex
 
     public static IEnumerable<Service> Autoscaled(StateSnapshot state) => Find(state, state.Services, Autoscaling);
 
-    public static IEnumerable<Service> InCanaryStage(StateSnapshot state) => Find(state, state.Services, Canary);
+    public static IEnumerable<Service> WithCanary(StateSnapshot state) => Find(state, state.Services, Canary);
 
     public static IEnumerable<ServiceRevision> WithPushedImage(StateSnapshot state) =>
         Find(state, state.Revisions, Pushed);
@@ -31,7 +30,7 @@ internal static class FeatureIndex
             yield return AllowList + service.Key;
         if (AutoscaleOptions.Policy.IsSet(service.Spec))
             yield return Autoscaling + service.Key;
-        if (CanarySplit.IsCanaryStage(service))
+        if (service.UpdateStatus is { Canary: > 0 })
             yield return Canary + service.Key;
     }
 

@@ -14,8 +14,10 @@ internal static class AppliedObjectAdmission
     /// <exception cref="ApiException">the caller must not make the changes</exception>
     public static void Admit(Caller caller, ImmutableArray<Change> changes)
     {
-        foreach (var config in changes.Select(change => change.Value).OfType<Config>())
+        foreach (var change in changes)
         {
+            if (change.Value is not Config config)
+                continue;
             var kind = config.Labels.GetValueOrDefault(AppliedLabels.Origin)?.Split('/')[0];
             if (kind == "PersistentVolume")
                 Require(new Permission(Verb.Use, HostNeeds.Mount), Namespaces.FromStored(config.Namespace));

@@ -17,7 +17,7 @@ internal static class Wire
 
     /// <summary>A null among the values counts as an empty text, as Go reads it.</summary>
     public static ImmutableArray<string> Texts(IReadOnlyList<string>? list) =>
-        list is null ? [] : [.. list.Select(text => text ?? "")];
+        list is null or [] ? [] : [.. list.Select(text => text ?? "")];
 
     public static ImmutableSortedDictionary<string, string> Texts(IReadOnlyDictionary<string, string>? map) =>
         map is null or { Count: 0 }
@@ -26,7 +26,7 @@ internal static class Wire
 
     public static ImmutableArray<TTo> List<TFrom, TTo>(IReadOnlyList<TFrom>? list, Func<TFrom, TTo> map)
         where TFrom : class, new() =>
-        list is null ? [] : [.. list.Select(item => map(item ?? new TFrom()))];
+        list is null or [] ? [] : [.. list.Select(item => map(item ?? new TFrom()))];
 
     /// <summary>Nanoseconds as time; a part of a tick counts as a whole one: little is not nothing.</summary>
     public static TimeSpan Time(long nanoseconds, string field)

@@ -19,14 +19,14 @@ internal sealed class CanaryLoop(
         if (await StepAsync(life))
             return new(TrafficPoll.Interval(store.Current));
         // An update that waits for a job continues without a change of its service.
-        return FeatureIndex.InCanaryStage(store.Current).Any(CanaryAnalysis.Applies) ? new(OnChange: _ => true) : Idle;
+        return FeatureIndex.WithCanary(store.Current).Any(CanaryAnalysis.Applies) ? new(OnChange: _ => true) : Idle;
     }, ct);
 
     /// <returns>whether any update is under analysis</returns>
     internal async Task<bool> StepAsync(CancellationToken ct)
     {
         var state = store.Current;
-        _evidence = FeatureIndex.InCanaryStage(state).Where(service => IsAnalyzed(state, service)).Select(UpdateKey.Of)
+        _evidence = FeatureIndex.WithCanary(state).Where(service => IsAnalyzed(state, service)).Select(UpdateKey.Of)
             .ToDictionary(key => key, key => _evidence.GetValueOrDefault(key) ?? new CanaryEvidence(time.GetUtcNow()));
         if (_evidence.Count == 0)
             return false;

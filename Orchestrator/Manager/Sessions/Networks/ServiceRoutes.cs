@@ -38,8 +38,10 @@ internal sealed record ServiceRoutes
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var service = state.Service(id);
-        var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var told = service is null ? null : RowOf(state, service);
+        if (told is null && state.TasksOf(id).IsEmpty)
+            return null;
+        var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var hasDomain = told?.Http is { Routes.IsEmpty: false };
         var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, service)
             || WorkloadPorts.MayHaveClients(state, service) || told?.Http is { IsAuthServer: true };

@@ -21,7 +21,7 @@ internal static class ContainerValidator
         Environment(spec.Env);
         Process(spec);
         Host(spec);
-        foreach (var name in spec.CapabilityAdd.Concat(spec.CapabilityDrop))
+        foreach (var name in spec.CapabilityAdd.AddRange(spec.CapabilityDrop))
             Texts.Word("ContainerSpec.CapabilityAdd and CapabilityDrop", name);
         foreach (var name in spec.Sysctls.Keys)
             Texts.Word("ContainerSpec.Sysctls", name);

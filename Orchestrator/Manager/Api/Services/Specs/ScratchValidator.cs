@@ -48,6 +48,8 @@ internal static class ScratchValidator
 
     public static IEnumerable<string> Warnings(TaskTemplate template)
     {
+        if (!template.HasMounts())
+            return [];
         var names = template.AllMounts().Where(mount => mount.Type == MountType.Volume)
             .ToLookup(PodFeatures.IsScratch, mount => mount.Source);
         return names[true].Intersect(names[false])

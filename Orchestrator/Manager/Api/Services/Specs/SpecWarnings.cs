@@ -53,10 +53,8 @@ internal static class SpecWarnings
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         warnings.AddRange(ExposureWarnings.Of(spec, state));
         warnings.AddRange(OfHostAccess(spec, state));
-        warnings.AddRange(ScopedOptions.ValuesOf(spec.Labels, GatewayOptions.AllowedClients)
-            .SelectMany(ranges => ranges).Distinct().Where(CoversBridge)
-            .Select(range => $"{GatewayOptions.AllowedClients.Flag} {range} also admits the containers on Docker's "
-                + $"default bridge ({DefaultBridge}), such as tasks without networks: list narrower ranges"));
+        if (GatewayOptions.AllowedClients.IsSet(spec) || RouteOptions.Scoped.IsSet(spec))
+            warnings.AddRange(OfAllowedClients(spec));
         return warnings.Count == 0 ? null : warnings;
     }
 
@@ -76,6 +74,12 @@ internal static class SpecWarnings
             yield return $"the tasks of {spec.Name} will wait, because no {(allowing.Count > 0 ? "eligible " : "")}"
                 + $"node allows {words}: start a node's daemon with {NodeAllowances.Flag} {words}";
     }
+
+    private static IEnumerable<string> OfAllowedClients(ServiceSpec spec) =>
+        ScopedOptions.ValuesOf(spec.Labels, GatewayOptions.AllowedClients)
+            .SelectMany(ranges => ranges).Distinct().Where(CoversBridge)
+            .Select(range => $"{GatewayOptions.AllowedClients.Flag} {range} also admits the containers on Docker's "
+                + $"default bridge ({DefaultBridge}), such as tasks without networks: list narrower ranges");
 
     private static bool CoversBridge(string text)
     {
