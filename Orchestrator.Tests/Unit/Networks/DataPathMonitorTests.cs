@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Leader.Networks;
 using Orchestrator.Manager.Sessions;
@@ -28,6 +29,33 @@ public sealed class DataPathMonitorTests
         var responding = await new RemoteDataPathProbe(nodes, new FakeTimeProvider()).RunAsync(plane.State, [8, 9], CancellationToken.None);
 
         Assert.That(responding is null ? null : string.Join(' ', responding), Is.EqualTo(expected));
+    }
+
+    [Test, CancelAfter(60_000)]
+    public async Task The_dispatcher_resumes_probing_when_a_node_goes_down(CancellationToken ct)
+    {
+        var plane = NetworkedPlane.Create();
+        plane.Propose(new Transaction { Format = Formats.Volumes });
+        plane.AddNetworkedNode("one", 1);
+        plane.AddNetworkedTask(plane.AddNetworkedService("web", publishes: true), "t1", "one");
+        var (store, time) = (new StateStore(), new FakeTimeProvider());
+        var proposer = new DirectProposer(store);
+        foreach (var command in plane.Log)
+            await proposer.ProposeAsync(command, ct);
+        var context = new DispatchingContext(store, proposer, time, IdSource.Secure)
+        {
+            ProbeDataPaths = (_, _) => Task.FromResult<IReadOnlySet<int>?>(new HashSet<int>()),
+        };
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var running = new Dispatcher(context, NullLogger.Instance).RunAsync(stop.Token);
+        time.Advance(TimeSpan.FromMilliseconds(750));
+
+        var node = store.Current.Nodes.Values.Single(one => one.Number == 1);
+        proposer.Apply(Change.Update(node with { Status = node.Status with { State = NodeState.Down } }));
+
+        await Eventually.True("the result of a probe", () => store.Current.Node(node.Id)!.Status.IsDataPathDown);
+        await stop.CancelAsync();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     [Test]

@@ -32,8 +32,9 @@ public sealed class LivenessLoopTests
         await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    [Test]
-    public async Task A_single_node_is_checked_rarely_until_another_joins(CancellationToken ct)
+    [TestCase(0, 1)]
+    [TestCase(9, 2)]
+    public async Task A_single_node_is_checked_rarely_until_another_joins(int stalledSeconds, int timeouts, CancellationToken ct)
     {
         var (time, store) = (new FakeTimeProvider(), new StateStore());
         var proposer = new DirectProposer(store);
@@ -49,8 +50,10 @@ public sealed class LivenessLoopTests
 
         proposer.Apply(Change.Create(own with { Id = Id }));
         sessions.Open(Id);
+        time.Advance(TimeSpan.FromSeconds(stalledSeconds));
+        sessions.Touch(own.Id);
         liveness.NodesChanged();
-        for (var second = 0; second < store.Current.SilenceLimits.Down.TotalSeconds; second++)
+        for (var second = 0; second < timeouts * store.Current.SilenceLimits.Down.TotalSeconds; second++)
         {
             Assert.That(store.Current.Node(Id)!.IsDown, Is.False);
             sessions.Touch(own.Id);

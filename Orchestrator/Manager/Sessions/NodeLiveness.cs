@@ -193,7 +193,16 @@ internal sealed partial class LivenessLoop(
             ]);
             ForgetRemoved(state);
             await Looked(ct);
-            now += await PauseAsync(Limits.Heartbeat, ct);
+            if (IsSingleNode)
+            {
+                await _nodesChanged.WaitAsync(SingleNodePause, ct);
+                now += SingleNodePause;
+                // The wait may end early, and so hide a stall since another node joined.
+                if (!IsSingleNode)
+                    signs = signs with { ResumedAt = sessions.Now };
+            }
+            else
+                now += await PauseAsync(Limits.Heartbeat, ct);
             var late = sessions.Now - now;
             if (late < TimeSpan.Zero)
                 (now, late) = (now + late, TimeSpan.Zero);
@@ -222,11 +231,6 @@ internal sealed partial class LivenessLoop(
     /// <returns>the intended length of the pause</returns>
     private async Task<TimeSpan> PauseAsync(TimeSpan heartbeat, CancellationToken ct)
     {
-        if (IsSingleNode)
-        {
-            await _nodesChanged.WaitAsync(SingleNodePause, ct);
-            return SingleNodePause;
-        }
         var pause = heartbeat / LooksInHeartbeat;
         pause = pause < LongestPause ? pause : LongestPause;
         await Task.Delay(pause, context.Time, ct);
