@@ -15,8 +15,8 @@ internal sealed class LargeBlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte
 
     private const int SmallBlockBytes = 4 * 1024;
 
-    /// <summary>A stream at full speed uses about 50.</summary>
-    private const int MaxLargeBlocks = 256;
+    /// <summary>The shared pool retains 32 for each core. More would become garbage after every burst.</summary>
+    private static readonly int MaxLargeBlocks = Math.Clamp(32 * Environment.ProcessorCount, 64, 256);
 
     private int _largeBlocks;
 
