@@ -9,14 +9,13 @@ namespace Orchestrator.Core.Primitives.Linux;
 /// application data is the only public way to reach the contexts that .NET creates.
 /// </summary>
 [SupportedOSPlatform("linux")]
-internal static unsafe partial class SessionTickets
+internal static unsafe class SessionTickets
 {
-    private const string Ssl = "libssl.so.3";
     private const int ConnectionClass = 0; // CRYPTO_EX_INDEX_SSL
     private const nuint DefaultCount = 2;
 
-    private static readonly Lazy<bool> Registration = new(() =>
-        NativeLibrary.TryLoad(Ssl, out _) && Register(ConnectionClass, 0, 0, &OnNewConnection, 0, 0) >= 0);
+    private static readonly Lazy<bool> Registration = new(() => NativeLibrary.TryLoad(LibSsl.Name, out _)
+        && LibSsl.CRYPTO_get_ex_new_index(ConnectionClass, 0, 0, &OnNewConnection, 0, 0) >= 0);
 
     /// <summary>For the whole process, except for a certificate's first connection. Needs OpenSSL 3.</summary>
     public static void IssueOnlyOne() => _ = Registration.Value;
@@ -25,22 +24,8 @@ internal static unsafe partial class SessionTickets
     [UnmanagedCallersOnly]
     private static void OnNewConnection(nint connection, nint data, nint allData, int index, nint number, nint pointer)
     {
-        var context = ContextOf(connection);
-        if (context != 0 && GetCount(context) == DefaultCount)
-            _ = SetCount(context, 1);
+        var context = LibSsl.SSL_get_SSL_CTX(connection);
+        if (context != 0 && LibSsl.SSL_CTX_get_num_tickets(context) == DefaultCount)
+            _ = LibSsl.SSL_CTX_set_num_tickets(context, 1);
     }
-
-    [LibraryImport("libcrypto.so.3", EntryPoint = "CRYPTO_get_ex_new_index")]
-    private static partial int Register(
-        int objectClass, nint number, nint pointer,
-        delegate* unmanaged<nint, nint, nint, int, nint, nint, void> onNew, nint onCopy, nint onFree);
-
-    [LibraryImport(Ssl, EntryPoint = "SSL_get_SSL_CTX")]
-    private static partial nint ContextOf(nint connection);
-
-    [LibraryImport(Ssl, EntryPoint = "SSL_CTX_get_num_tickets")]
-    private static partial nuint GetCount(nint context);
-
-    [LibraryImport(Ssl, EntryPoint = "SSL_CTX_set_num_tickets")]
-    private static partial int SetCount(nint context, nuint count);
 }
