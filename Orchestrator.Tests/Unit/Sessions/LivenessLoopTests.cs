@@ -53,6 +53,7 @@ public sealed class LivenessLoopTests
         time.Advance(TimeSpan.FromSeconds(stalledSeconds));
         sessions.Touch(own.Id);
         liveness.NodesChanged();
+        await time.UntilTimerAsync(TimeSpan.FromSeconds(1));
         for (var second = 0; second < timeouts * store.Current.SilenceLimits.Down.TotalSeconds; second++)
         {
             Assert.That(store.Current.Node(Id)!.IsDown, Is.False);
