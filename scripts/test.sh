@@ -42,7 +42,7 @@ source scripts/testing/steps.sh
 install_prerequisites() {
   local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base strace curl
     python3-msgpack prometheus nats-server chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish
-    python3-psycopg2 openssl shellcheck pyflakes3 mypy binutils-{x86-64,aarch64}-linux-gnu)
+    python3-psycopg2 shellcheck pyflakes3 mypy binutils-{x86-64,aarch64}-linux-gnu)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap lego knot etcd-server etcd-client zookeeper
     python3-kazoo python3-grpcio)

@@ -5,8 +5,8 @@ namespace Orchestrator.Tests.Unit.Rules;
 public sealed class SystemCallTests
 {
     [Test]
-    public void Only_the_library_bindings_import_native_functions() => Assert.That(
-        FilesWith(@"\b(Library|Dll)Import(Attribute)?\("), Is.Not.Empty.And.All.Match(@"/Linux/(LibC|LibSsl|Posix)\."));
+    public void Only_LibC_imports_native_functions() => Assert.That(
+        FilesWith(@"\b(Library|Dll)Import(Attribute)?\("), Is.Not.Empty.And.All.Match(@"/Linux/(LibC|Posix)\."));
 
     [Test]
     public void Only_ChildProcess_starts_a_Process() => Assert.That(

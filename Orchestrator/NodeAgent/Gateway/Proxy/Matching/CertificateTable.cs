@@ -1,6 +1,5 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
@@ -56,7 +55,6 @@ internal sealed class CertificateTable
             {
                 var chain = new X509Certificate2Collection();
                 chain.ImportFromPem(Certificate.Chain);
-                SessionTickets.IssueOnlyOne(); // here, so that a proxy without certificates loads no OpenSSL for it
 
                 // Without trusted roots the chain is sent as given, and does not depend on this host's trust store.
                 return SslStreamCertificateContext.Create(
