@@ -33,7 +33,7 @@ public sealed class LivenessLoopTests
     }
 
     [TestCase(0, 1)]
-    [TestCase(9, 2)]
+    [TestCase(8, 2)] // after 9 s, the rest of the long pause would be mistaken for the next short one
     public async Task A_single_node_is_checked_rarely_until_another_joins(int stalledSeconds, int timeouts, CancellationToken ct)
     {
         var (time, store) = (new FakeTimeProvider(), new StateStore());
