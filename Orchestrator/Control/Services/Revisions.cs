@@ -207,10 +207,19 @@ internal static class Revisions
         {
             From = (begins == UpdateState.Updating && isUnfinished ? service.UpdateStatus!.From : null)
                 ?? service.TemplateRevision,
-            Slots = state.TasksOf(service.Id).Values
-                .Where(task => task.Desired <= TaskState.Complete && task.Revision != template)
-                .Select(task => task.Place).Distinct().Count(),
+            Slots = CountOutdatedSlots(state, service, template),
         };
+    }
+
+    /// <summary>Includes replicas without a task, which a concurrent write may create from the old template.</summary>
+    private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong template)
+    {
+        var slots = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
+            .ToLookup(task => task.Place);
+        var outdated = slots.Count(slot => slot.Any(task => task.Revision != template));
+        if (service.Spec.Mode.Kind != ModeKind.Replicated || template == service.TemplateRevision)
+            return outdated;
+        return outdated + Math.Max(0, int.CreateSaturating(state.ReplicasOf(service)) - slots.Count);
     }
 
     /// <summary>
