@@ -105,7 +105,7 @@ internal sealed class BackupChecker(DataScenario scenario)
         if (run.LoadsNewCopy)
             scenario.Count(Effect.DumpRestoreOfLostVolume);
         if (run.Settings.Command.IsEmpty || run.LoadsNewCopy)
-            scenario.Writes.Replace(before, snapshot.Volume, snapshot.Content);
+            scenario.Writes.Replace(before, snapshot.Volume, snapshot.Content, run.LoadsNewCopy ? run.NodeId : null);
         if (scenario.Cluster.IsHealed)
             _restoredAfterHealing.Add(snapshot.Volume);
     }

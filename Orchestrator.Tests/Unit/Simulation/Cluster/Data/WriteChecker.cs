@@ -29,6 +29,9 @@ internal sealed class WriteChecker(DataScenario scenario)
     /// <summary>No client reaches these tasks, so they acknowledge no writes.</summary>
     private readonly HashSet<TaskId> _isolated = [];
 
+    /// <summary>Their node may return between the decision to replace their volume and its commit.</summary>
+    private readonly HashSet<TaskId> _evictedWhileDown = [];
+
     private long _lastNumber;
 
     public Content NewContent() => new(++_lastNumber, LastWrite: 0);
@@ -92,6 +95,8 @@ internal sealed class WriteChecker(DataScenario scenario)
                 _isolated.Add(task.Id);
             else if (old.IsIsolated)
                 _isolated.Remove(task.Id);
+            if (old.Eviction is null && task is { Eviction: not null, NodeId: { } node } && after.Node(node)!.IsDown)
+                _evictedWhileDown.Add(task.Id);
         }
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
@@ -108,18 +113,19 @@ internal sealed class WriteChecker(DataScenario scenario)
     }
 
     /// <param name="content">null for an empty volume</param>
-    public void Replace(StateSnapshot before, string name, Content? content)
+    /// <param name="loadedOn">the node whose tasks already mount the new copy, because one has loaded a dump</param>
+    public void Replace(StateSnapshot before, string name, Content? content, NodeId? loadedOn = null)
     {
         _replaced.Add(name);
         _expected.Remove(name);
         if (content is not null)
             _expected.Add(name, content);
-        var placed = before.Tasks.Values.Where(task => task.NodeId is not null).Select(task => task.Id)
-            .Concat(scenario.Cluster.Hosts.SelectMany(host => host.Runtime.Containers).Select(one => one.TaskId));
+        var placed = scenario.Cluster.Hosts.Where(host => host.Id != loadedOn).SelectMany(host => before
+            .TasksOn(host.Id).Values.Select(task => task.Id).Concat(host.Runtime.Containers.Select(one => one.TaskId)));
         _abandoned.UnionWith(placed.Where(task => !IsServing(before.Task(task))).Select(task => (task, name)));
 
         bool IsServing(ServiceTask? task) => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running }
-            && !before.Node(task.NodeId!.Value)!.IsDown;
+            && !before.Node(task.NodeId!.Value)!.IsDown && !_evictedWhileDown.Contains(task.Id);
     }
 
     public void ManagersReplaced()
