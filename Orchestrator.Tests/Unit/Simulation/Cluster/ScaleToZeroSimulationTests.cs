@@ -131,7 +131,8 @@ public sealed class ScaleToZeroSimulationTests
             if (!after.IsIdle(site))
             {
                 Wakes++;
-                SafetyViolation.Unless(_requests.Count > 0, "only requests wake a service", () => $"{site.Id}");
+                SafetyViolation.Unless(_requests.Count > 0 || before.AwaitsVerification(old),
+                    "only a request or a new template wakes a service", () => $"{site.Id}");
                 return;
             }
             Sleeps++;
