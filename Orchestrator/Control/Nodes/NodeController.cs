@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
 
@@ -7,7 +8,7 @@ public sealed class NodeController : IController
 {
     public string Name => "nodes";
 
-    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Tasks);
+    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
@@ -17,9 +18,16 @@ public sealed class NodeController : IController
         {
             Table.Nodes => [key.Key],
             Table.Tasks when StaysOnDrained(change.Snapshot, key.Key) is { } node => [node],
-            _ => Array.Empty<string>(),
+            Table.Services => AfterFailoverChange(new ServiceId(key.Key), change.Snapshot, before),
+            _ => [],
         });
     }
+
+    /// <summary>The policy decides whether a drain keeps the service's tasks until their volumes have moved.</summary>
+    private static IEnumerable<string> AfterFailoverChange(ServiceId id, StateSnapshot now, StateSnapshot before) =>
+        before.Service(id) is null || VolumeFailover.Of(now, id) == VolumeFailover.Of(before, id)
+            ? []
+            : now.TasksOf(id).Values.Select(task => task.NodeId?.Value).OfType<string>();
 
     /// <summary>A task that came to run after its node was looked at does not know yet that it has to go.</summary>
     private static string? StaysOnDrained(StateSnapshot state, string key) =>

@@ -55,12 +55,15 @@ public sealed class ServiceController : IController
         };
 
     /// <summary>Global services, when the task has ended on a drained node: theirs may be the last ones.</summary>
-    private IReadOnlyCollection<string> LeavingAfter(string task, StateSnapshot now, StateSnapshot before) =>
-        _index.PerNode.Count > 0 && now.Tasks.GetValueOrDefault(task) is var current
-        && current?.Status.State.IsTerminal() != false
-        && NodeFitness.IsDrained(now, current ?? before.Tasks[task])
+    private IReadOnlyCollection<string> LeavingAfter(string key, StateSnapshot now, StateSnapshot before)
+    {
+        if (_index.PerNode.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
+            return [];
+        // Also for a task that the drain has kept: it ends before its volume has left the node.
+        return (task ?? before.Tasks[key]).NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain
             ? _index.PerNode
             : [];
+    }
 
     private IEnumerable<string> WaitingFor(ServiceId id, StateSnapshot now, StateSnapshot before) =>
         _index.WaitingFor(now.Service(id) ?? before.Service(id));
