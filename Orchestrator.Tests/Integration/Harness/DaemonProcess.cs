@@ -106,6 +106,9 @@ internal sealed class DaemonProcess : IAsyncDisposable
     {
         Programs.Kill(Pid);
         await ExitCodeAsync();
+        // A child that the daemon was starting holds its locks until it calls exec.
+        foreach (var path in new[] { $"{DataDirectory}/lock", $"{DataDirectory}/raft/lock" }.Where(File.Exists))
+            (await Programs.RunAsync("flock", "--shared", "--timeout", "30", path, "true")).Succeeded();
     }
 
     public Task<int> TerminateAsync()
