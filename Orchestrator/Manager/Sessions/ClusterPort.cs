@@ -24,7 +24,6 @@ public static partial class ClusterPort
         // A node stream may be stalled by its reader indefinitely, and HTTP/2 has no such setting for one request.
         listen.KestrelServerOptions.Limits.MinResponseDataRate = null;
         listen.Protocols = HttpProtocols.Http2;
-        listen.Use(new InputBatching(clock).Wrap);
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = HandshakeTimeout,

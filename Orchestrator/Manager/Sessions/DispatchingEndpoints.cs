@@ -134,18 +134,9 @@ public static class DispatchingEndpoints
         var streams = new DuplexStreams(context.Request.BodyReader, context.Response.Body);
         context.Response.ContentType = ClusterPaths.BodyType;
         await context.Response.StartAsync(ct);
-        var input = context.Features.GetRequiredFeature<InputBatching.Reader>();
-        input.BeginSession();
-        try
-        {
-            // The dispatcher ends its sessions itself, and says why.
-            if (!await dispatcher.ServeAsync(peer.NodeId, AddressOf(context), streams, context.RequestAborted))
-                context.Abort();
-        }
-        finally
-        {
-            input.EndSession();
-        }
+        // The dispatcher ends its sessions itself, and says why.
+        if (!await dispatcher.ServeAsync(peer.NodeId, AddressOf(context), streams, context.RequestAborted))
+            context.Abort();
     }
 
     private static async Task LogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
