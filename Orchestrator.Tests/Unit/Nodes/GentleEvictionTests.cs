@@ -38,6 +38,26 @@ public sealed class GentleEvictionTests
         OneTaskRunsInEachSlot(id, 1);
     }
 
+    [Test]
+    public void The_deadline_of_a_drain_does_not_count_from_an_earlier_rebalancing()
+    {
+        plane.Propose(new Transaction { Format = Formats.Lifecycle });
+        var old = plane.Running(Converged("web", 1)).Single();
+        Evict(old);
+        plane.Settle();
+        plane.Advance(Defaults.DrainDeadline);
+
+        plane.ChangeNode(old.NodeId!.Value.Value, node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        // The services' controller may see the drain before the nodes' controller does.
+        Assert.That(ServiceReconciler.Decide(new(plane.State, plane.Now, plane.Ids), old.ServiceId).Changes, Is.Empty);
+        plane.Settle();
+        Assert.That(plane.State.Task(old.Id)!.Desired, Is.EqualTo(TaskState.Running));
+
+        plane.Advance(Defaults.DrainDeadline);
+        plane.Settle();
+        Assert.That(plane.State.Task(old.Id)!.Desired, Is.EqualTo(TaskState.Shutdown));
+    }
+
     [TestCase(1UL, 1)]
     [TestCase(2UL, 2)]
     [TestCase(0UL, 4)]

@@ -31,8 +31,9 @@ public sealed class NodeController : IController
 
     /// <summary>A task that came to run after its node was looked at does not know yet that it has to go.</summary>
     private static string? StaysOnDrained(StateSnapshot state, string key) =>
-        state.Tasks.TryGetValue(key, out var task) && task is { Eviction: null, Desired: <= TaskState.Complete }
-            && task.Status.State == TaskState.Running && NodeFitness.IsDrained(state, task)
+        state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
+            && task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
+            && NodeFitness.IsDrained(state, task)
             ? task.NodeId!.Value.Value
             : null;
 
@@ -67,7 +68,7 @@ public sealed class NodeController : IController
             Reason = $"node {node.Description.Hostname} is drained", At = context.Now, Gentle = true, Drains = true,
         };
         // A global service's task needs the mark only to count the deadline that may override its budget.
-        return tasks.Where(task => task is { Eviction: null, Status.State: TaskState.Running }
+        return tasks.Where(task => task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
                 && (task.OnlyNode is null || NodeFitness.IsProtected(context.State, task))
                 && NodeFitness.IsDrained(context.State, task))
             .Select(task => Change.Update(task.Evicted(eviction))).Concat(kept);

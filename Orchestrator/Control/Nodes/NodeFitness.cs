@@ -38,7 +38,7 @@ internal static class NodeFitness
         var state = plan.State;
         if (task is not { Run: 0, Status.State: TaskState.Running } || !IsDrained(state, task))
             return false;
-        if (task.Eviction?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!) is { } deadline)
+        if (DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!) is { } deadline)
         {
             if (deadline <= plan.Now)
                 return false;
@@ -79,6 +79,13 @@ internal static class NodeFitness
         return false;
     }
 
+    /// <summary>
+    /// The eviction from which a drain's deadline counts. That of a rebalancing may be much older, so the drain
+    /// replaces it.
+    /// </summary>
+    public static Eviction? DrainEvictionOf(ServiceTask task) =>
+        task.Eviction is { Gentle: true, Drains: false } ? null : task.Eviction;
+
     /// <summary>False for a task that stays until the drain has moved its volumes.</summary>
     public static bool IsDrained(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
@@ -94,7 +101,7 @@ internal static class NodeFitness
             return true;
         if (plan.State.Level < Formats.Lifecycle || task.OnlyNode is not null || task.Status.State != TaskState.Running)
             return false;
-        if (task.Eviction is not { } eviction)
+        if (DrainEvictionOf(task) is not { } eviction)
             return true;
         var deadline = eviction.At + Draining.DeadlineOf(plan.State.Node(task.NodeId!.Value)!);
         if (!eviction.Gentle || deadline <= plan.Now)
