@@ -102,12 +102,16 @@ internal sealed class WriteChecker(DataScenario scenario)
         {
             if (old.Removal.Length > 0 && copy.IsActive)
                 _undecided.Add(copy.Name); // the node has refused the removal
-            if (!old.IsActive || copy.IsActive || !_discarded.Contains((old.Key, old.Meta.Version)))
+            if (copy.IsActive || !_discarded.Contains((old.Key, old.Meta.Version)))
                 continue;
-            scenario.Count(copy.IsStale ? Effect.VolumeReset : Effect.VolumeRemoved);
-            Replace(before, copy.Name, content: null);
-            // A removal covers the copies that the managers know. Another one may be found later.
-            if (!copy.IsStale && scenario.Cluster.Hosts.Any(host => HasUnknownCopy(after, host, copy.Name)))
+            if (old.IsActive)
+            {
+                scenario.Count(copy.IsStale ? Effect.VolumeReset : Effect.VolumeRemoved);
+                Replace(before, copy.Name, content: null);
+            }
+            // A removal covers the copies that the managers know, also after a reset. Another one may be found later.
+            if (copy.Removal.Length > 0 && ExpectedIn(copy.Name) is null
+                && scenario.Cluster.Hosts.Any(host => HasUnknownCopy(after, host, copy.Name)))
                 _undecided.Add(copy.Name);
         }
     }
