@@ -80,10 +80,11 @@ internal sealed class RetainedResources
 
     private void Read()
     {
-        var moves = _state.All(StoredKinds.VolumeMoves).Values.Where(IsInterrupting).ToList();
-        foreach (var move in moves.Where(move => move.IsBeforeSwitch))
+        var stored = _state.All(StoredKinds.VolumeMoves);
+        List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(IsInterrupting)];
+        foreach (var move in moves)
             foreach (var task in _state.TasksOn(move.Source).Values)
-                if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
+                if (move.IsBeforeSwitch && task.Status.State.HoldsResources() && IsMovedBy(move, task))
                     Add(task, task, move.Target);
         foreach (var task in _state.UnplacedTasks)
         {

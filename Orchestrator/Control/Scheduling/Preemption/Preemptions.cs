@@ -23,8 +23,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private readonly List<Preempted> _made = [];
     private readonly HashSet<(Candidate Candidate, ServiceId Service)> _kept = [];
     private readonly Dictionary<ServiceId, List<Candidate>> _claimed = [];
-    private readonly AvailabilityGate _gate = new(state);
     private int _claims;
+
+    private AvailabilityGate Gate => field ??= new(state);
 
     public IReadOnlyList<Preempted> Made => _made;
 
@@ -137,7 +138,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     /// <summary>As in Kubernetes, a priority overrides a budget only if there are no other victims.</summary>
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
         victims.Any(victim => AvailabilityGate.HasBudget(state, victim.Holder))
-        && _gate.ReasonToWait(victims.Select(victim => victim.Holder), StopPurpose.Eviction) is not null;
+        && Gate.ReasonToWait(victims.Select(victim => victim.Holder), StopPurpose.Eviction) is not null;
 
     /// <summary>The filters look at the candidate: it is shown to them as it would be.</summary>
     public static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)
@@ -162,7 +163,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
                 Eviction = eviction,
             });
             _occupants.MarkLeaving(node, plan.Victims, eviction);
-            _gate.CountAsStopped(plan.Victims.Select(victim => victim.Holder));
+            Gate.CountAsStopped(plan.Victims.Select(victim => victim.Holder));
         }
         // Until it is there nobody of lower priority gets that room.
         Claim(who, plan.Candidate, plan.Left);

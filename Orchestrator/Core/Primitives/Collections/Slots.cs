@@ -43,10 +43,10 @@ internal struct Slots<TValue>(int capacity)
         return ~low;
     }
 
-    /// <summary>The original must not change afterwards.</summary>
+    /// <summary>The original must not change afterwards. One insertion needs no second copy of the values.</summary>
     public readonly Slots<TValue> Copy() => this with
     {
-        _values = _values.AsSpan(0, Count).ToArray(), _sharesKeys = true,
+        _values = CopyValues(Math.Min(Count + 1, PageSize.Most)), _sharesKeys = true,
     };
 
     public void SetFirstKey(in SortKey key)
@@ -58,8 +58,8 @@ internal struct Slots<TValue>(int capacity)
     public void Insert(int at, in SortKey key, TValue value)
     {
         Reserve(Count + 1);
-        Array.Copy(_keys, at, _keys, at + 1, Count - at);
-        Array.Copy(_values, at, _values, at + 1, Count - at);
+        _keys.AsSpan(at..Count).CopyTo(_keys.AsSpan(at + 1));
+        _values.AsSpan(at..Count).CopyTo(_values.AsSpan(at + 1));
         (_keys[at], _values[at].Value) = (key, value);
         Count++;
     }
@@ -67,9 +67,9 @@ internal struct Slots<TValue>(int capacity)
     public void RemoveAt(int at)
     {
         Reserve(Count);
+        _keys.AsSpan((at + 1)..Count).CopyTo(_keys.AsSpan(at));
+        _values.AsSpan((at + 1)..Count).CopyTo(_values.AsSpan(at));
         Count--;
-        Array.Copy(_keys, at + 1, _keys, at, Count - at);
-        Array.Copy(_values, at + 1, _values, at, Count - at);
         (_keys[Count], _values[Count]) = (default, default);
     }
 
@@ -105,9 +105,17 @@ internal struct Slots<TValue>(int capacity)
         if (!_sharesKeys && count <= _keys.Length)
             return;
         var keys = new SortKey[_sharesKeys ? count : Math.Clamp(2 * Count, count, PageSize.Most)];
-        Array.Copy(_keys, keys, Count);
-        Array.Resize(ref _values, keys.Length);
+        _keys.AsSpan(0, Count).CopyTo(keys);
+        if (_values.Length < keys.Length)
+            _values = CopyValues(keys.Length);
         (_keys, _sharesKeys) = (keys, false);
+    }
+
+    private readonly Cell[] CopyValues(int length)
+    {
+        var values = new Cell[length];
+        _values.AsSpan(0, Count).CopyTo(values);
+        return values;
     }
 
     /// <summary>An array of structs needs no type check when an element is written.</summary>
