@@ -106,6 +106,8 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             if (scenario.Writes.MayBeEmpty(copy.Name)
                 && scenario.HostOf(copy.NodeId).Storage!.Find(VolumeReference.To(copy)) is null)
                 yield return new VolumeCommands(scenario, copy.Name).Reset;
+            else if (IsSupersededWithoutSuccessor(copy))
+                yield return () => new VolumeCommands(scenario, copy.Name).Select(copy);
         foreach (var service in State.Services.Values)
         {
             var image = Specs.GoodImageOf(service.Spec.Name);
@@ -113,6 +115,12 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
                 yield return () => _teams[service.Namespace].Deploy(service.Spec.Name, image);
         }
     }
+
+    /// <summary>The managers were lost when only the source of a move had learned of the switch.</summary>
+    private bool IsSupersededWithoutSuccessor(Volume copy) =>
+        VolumeReference.To(copy).IsSuperseded(State.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName))
+        && !Cluster.Hosts.SelectMany(host => host.Storage!.Volumes.Values)
+            .Any(volume => volume.Name == copy.Name && volume.Entry.Identity is { IsStale: false });
 
     private void Continue() => scenario.Later(0, _longestPause, () =>
     {

@@ -41,6 +41,10 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
 
     public void Reset() => Write("volume reset", manager => scenario.Writes.Discarding(Writes(manager).Reset()));
 
+    /// <summary>Discards no data, so the copy must have every acknowledged write.</summary>
+    public void Select(Volume copy) => Write($"volume reset --node {copy.Hostname} --copy {copy.EngineName}",
+        manager => Writes(manager).ResetTo(manager.State.Node(copy.NodeId)!, copy.EngineName));
+
     public void Remove() =>
         Write("volume rm", manager => scenario.Writes.Discarding(Writes(manager).Remove(null, onlyStale: false)));
 
