@@ -127,6 +127,8 @@ for name in "${names[@]}"; do
   for fixture in ${fixtures[$name]}; do
     if [ "$fixture" = LargestSchedulerBenchmark ]; then
       DOTNET_GCHeapHardLimit=0xE0000000 measure "$fixture"
+    elif [ "$fixture" = NetworkNewsBenchmark ]; then # its setup saturates the leader's process
+      SWARMNET_RAFT_ELECTION=5s measure "$fixture"
     else
       measure "$fixture"
     fi
