@@ -20,7 +20,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     /// <summary>A state up to this size costs little to write, however few bytes of the log it makes up for.</summary>
     private const long SmallState = 4 * 1024 * 1024;
 
-    /// <summary>The log is kept in memory, so it may grow only by this part of a very large state.</summary>
+    /// <summary>A restart replays the log, so the log may grow only by this part of a large state.</summary>
     private const int PartOfState = 4;
 
     private readonly Queue<Recent> _recent = [];
@@ -40,8 +40,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
 
     private ulong Interval => options.SnapshotEntriesOverride() ?? (ulong)options.SnapshotEntries;
 
-    private bool IsWorthIt => _stateBytes <= SmallState
-        || _bytes >= Math.Clamp(options.SnapshotBytes, _stateBytes / PartOfState, _stateBytes);
+    private bool IsWorthIt => _stateBytes <= SmallState || _bytes >= _stateBytes / PartOfState;
 
     public void Count(LogEntry applied)
     {

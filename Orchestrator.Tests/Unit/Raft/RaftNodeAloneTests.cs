@@ -80,9 +80,8 @@ public sealed class RaftNodeAloneTests
         Assert.That(DataFiles.Indexes(_options.Directory, DataFiles.SnapshotSuffix)[0], Is.LessThan(10), "as of when it was due");
     }
 
-    [TestCase(64, 4), TestCase(3, 2), TestCase(1, 1)]
-    public async Task A_large_state_is_written_again_when_the_log_has_grown_by_a_good_part_of_it(
-        int limitMegabytes, int tooFewMegabytes)
+    [Test]
+    public async Task A_large_state_is_written_again_when_the_log_has_grown_by_a_quarter_of_it([Values(1, 64)] int limitMegabytes)
     {
         // After an election because of a slow flush, a command would be in the log twice.
         var options = _options with
@@ -94,7 +93,7 @@ public sealed class RaftNodeAloneTests
         await node.ProposeAsync(new string('x', 5 * 1024 * 1024));
         await ProposeUntilAsync(node, "a", () => node.Machine.Taken == 1);
         await Eventually.True("a snapshot", () => DataFiles.Indexes(options.Directory, DataFiles.SnapshotSuffix).Length == 1);
-        await node.ProposeAsync(new string('z', tooFewMegabytes * 1024 * 1024));
+        await node.ProposeAsync(new string('z', 1024 * 1024));
         await ProposeManyAsync(node, "b", 20 * options.SnapshotEntries);
         Assert.That(node.Machine.Taken, Is.EqualTo(1));
         await node.ProposeAsync(new string('y', 2 * 1024 * 1024));
