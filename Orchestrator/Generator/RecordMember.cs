@@ -38,8 +38,6 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
     public string Write()
     {
         var value = $"value.{property.Name}";
-        if (property.Type.SpecialType == SpecialType.System_String)
-            return $"writer.Write({value});";
         if (TypeForm.NumberOf(property.Type) is not null)
             return $"writer.Write({Cast((property.Type as INamedTypeSymbol)?.EnumUnderlyingType)}{value});";
         return property.Type.IsReferenceType

@@ -57,13 +57,28 @@ internal readonly struct TextFormatter : IMessagePackFormatter<string>
     public void Serialize(ref MessagePackWriter writer, string value, MessagePackSerializerOptions options)
     {
         ArgumentNullException.ThrowIfNull(value);
+        // Most strings are ids or names: short and in ASCII, so they need no encoder.
+        if (value.Length <= MessagePackRange.MaxFixStringLength)
+        {
+            var span = writer.GetSpan(1 + value.Length);
+            if (value.Length == 0 || Ascii.FromUtf16(value, span[1..], out _) == OperationStatus.Done)
+            {
+                span[0] = (byte)(MessagePackCode.MinFixStr | value.Length);
+                writer.Advance(1 + value.Length);
+                return;
+            }
+        }
         writer.Write(value);
     }
 
-    public string Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
-        reader.TryReadStringSpan(out var utf8)
-            ? StrictUtf8.GetString(utf8)
-            : throw new InvalidDataException("nil where a string is needed");
+    public string Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
+    {
+        if (!reader.TryReadStringSpan(out var utf8))
+            throw new InvalidDataException("nil where a string is needed");
+        if (utf8.IsEmpty)
+            return "";
+        return Ascii.IsValid(utf8) ? Encoding.Latin1.GetString(utf8) : StrictUtf8.GetString(utf8);
+    }
 }
 
 /// <summary>Reads a copy: the input's buffer may be used again.</summary>
@@ -84,7 +99,7 @@ internal readonly struct BytesFormatter : IMessagePackFormatter<ReadOnlyMemory<b
 internal readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T : struct, IStringId<T>
 {
     public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
-        writer.Write(value.Value ?? "");
+        default(TextFormatter).Serialize(ref writer, value.Value ?? "", options);
 
     public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
         T.From(default(TextFormatter).Deserialize(ref reader, options));
@@ -178,7 +193,12 @@ internal readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFo
         if (reader.TryReadNil())
             return [];
         var count = reader.EnterArray(options);
-        T[] items = count == 0 ? [] : new T[Math.Min(count, TrustedCount)];
+        if (count == 0)
+        {
+            reader.Depth--;
+            return [];
+        }
+        var items = new T[Math.Min(count, TrustedCount)];
         for (var i = 0; i < count; i++)
         {
             if (i == items.Length)
