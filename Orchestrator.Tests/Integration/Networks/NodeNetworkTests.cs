@@ -619,6 +619,25 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    public async Task An_interface_that_is_set_down_is_repaired([Values("sn0", "up0", "vx0")] string device)
+    {
+        await using var lab = await RouterLab.CreateAsync(hosts: 2);
+        lab.AddNetwork(1, RouterLab.Network);
+        lab.AddService("web", RouterLab.Network, Web);
+        var host = lab.Hosts[0];
+        await RouterLab.RestartAsync(host, settings => settings with { Look = TimeSpan.FromMilliseconds(200) });
+        await lab.StartAsync(2, "web", RouterLab.Network);
+        await AssertAnswer(lab.ClientSpace, host.Address, 8080, "web.11 sees 192.0.2.10");
+
+        await lab.RunAsync(device == "sn0" ? host.Path : await lab.RouterOfAsync(host), "ip", "link", "set", device, "down");
+
+        foreach (var (client, address) in new[] { (lab.ClientSpace, host.Address), (lab.ClientSpace, host.Address6), (host.Space, "::1") })
+            await Eventually.Get(
+                $"published on {address}", () => RouterLab.AskAsync(client, address, 8080),
+                answer => answer.StartsWith("web.11", StringComparison.Ordinal));
+    }
+
+    [Test]
     public async Task What_others_remove_from_the_host_comes_back()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);

@@ -290,7 +290,7 @@ internal sealed partial class NetworkWork : IDisposable
             await _router.EndLinkAsync(ct);
         }
         await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
-        if (seen.Stands && _link is not null)
+        if (seen.IsUp && _link is not null)
             await _router.KeepHostAsync(ct);
         else
             await _router.MakeAsync(seen.Stands, ct);

@@ -70,8 +70,10 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             throw new NetworkException(
                 $"the networks of this host belong to the daemon with the data directory {owner}: only one daemon per "
                 + "host can manage networks");
-        var aliases = owner == settings.DataDirectory ? await InsideAsync(ct) : [];
-        return new RouterSight(aliases.ContainsKey("up0"), aliases.GetValueOrDefault("vx0"));
+        var devices = owner == settings.DataDirectory ? await InsideAsync(ct) : [];
+        var (uplink, link) = (devices.GetValueOrDefault("up0"), devices.GetValueOrDefault("vx0"));
+        // A device that is down has lost its routes and neighbors, so it counts as incomplete.
+        return new(uplink is not null, uplink is { IsUp: true }, link is { IsUp: false } ? "" : link?.Alias);
     }
 
     /// <summary>Makes it anew, unless it stands; sets all that it needs in both cases.</summary>
@@ -99,6 +101,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     {
         await programs.RunAsync(settings.HostSpace, Set, HostSettings, ct);
         await new HostForwarding(programs, settings).EnableAsync(ct);
+        var loopback = settings.HasIpv6 ? "route replace local ::1 dev sn0 table local metric 4096\n" : "";
+        await programs.RunAsync(settings.HostSpace, Ip, "link set sn0 up\n" + loopback, ct);
     }
 
     /// <summary>Makes the way to the other routers; there is none.</summary>
@@ -162,7 +166,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal async Task RemoveAsync(CancellationToken ct)
     {
         // First, since it goes by itself some time after the namespace of its other end.
-        if ((await AliasesAsync(settings.HostSpace, ct)).ContainsKey("sn0"))
+        if ((await DevicesAsync(settings.HostSpace, ct)).ContainsKey("sn0"))
             await programs.RunAsync(settings.HostSpace, ["ip", "link", "del", "sn0"], "", ct);
         if (File.Exists(space.Path))
         {
@@ -181,8 +185,6 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private async Task ConfigureAsync(CancellationToken ct)
     {
         await KeepHostAsync(ct);
-        var loopback = settings.HasIpv6 ? "route replace local ::1 dev sn0 table local metric 4096\n" : "";
-        await programs.RunAsync(settings.HostSpace, Ip, "link set sn0 up\n" + loopback, ct);
         await programs.RunAsync(space.Path, Set, RouterSettings, ct);
         await programs.RunAsync(space.Path, Ip, $"""
             link set lo up
@@ -212,17 +214,17 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     /// <returns>data directory of the daemon that has the host's networks; null when none has finished them</returns>
     private async Task<string?> OwnerAsync(CancellationToken ct) =>
-        (await AliasesAsync(settings.HostSpace, ct)).GetValueOrDefault("sn0") is { } alias
+        (await DevicesAsync(settings.HostSpace, ct)).GetValueOrDefault("sn0")?.Alias is { } alias
             && alias.StartsWith(Mark, StringComparison.Ordinal)
             ? alias[Mark.Length..]
             : null;
 
     /// <summary>A daemon may have been killed before its namespace was one.</summary>
-    private async Task<Dictionary<string, string>> InsideAsync(CancellationToken ct)
+    private async Task<Dictionary<string, Device>> InsideAsync(CancellationToken ct)
     {
         try
         {
-            return await AliasesAsync(space.Path, ct);
+            return await DevicesAsync(space.Path, ct);
         }
         catch (NetworkException)
         {
@@ -230,13 +232,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         }
     }
 
-    /// <returns>of all devices there, empty for those that have none</returns>
-    private async Task<Dictionary<string, string>> AliasesAsync(string where, CancellationToken ct)
+    private async Task<Dictionary<string, Device>> DevicesAsync(string where, CancellationToken ct)
     {
         var links = await programs.RunAsync(where, ["ip", "-j", "link", "show"], "", ct);
         using var document = JsonDocument.Parse(links);
         return document.RootElement.EnumerateArray().Where(link => link.TryGetProperty("ifname", out _))
-            .ToDictionary(link => Text(link, "ifname"), link => Text(link, "ifalias"));
+            .ToDictionary(link => Text(link, "ifname"), link => new Device(
+                Text(link, "ifalias"), link.GetProperty("flags").EnumerateArray().Any(flag => flag.ValueEquals("UP"))));
     }
 
     private async Task<ImmutableArray<JsonElement>> ReadAsync(ImmutableArray<string> command, CancellationToken ct)
@@ -248,12 +250,16 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     private static string Text(JsonElement element, string name) =>
         element.TryGetProperty(name, out var value) ? value.GetString() ?? "" : "";
+
+    /// <param name="Alias">empty if it has none</param>
+    private sealed record Device(string Alias, bool IsUp);
 }
 
 /// <summary>What is there of a router.</summary>
 /// <param name="Stands">with all that was joined to it</param>
+/// <param name="IsUp">its interface to the host is up</param>
 /// <param name="Link">the <see cref="DataLink"/> that it has, empty for a half made one; null: none</param>
-internal sealed record RouterSight(bool Stands, string? Link);
+internal sealed record RouterSight(bool Stands, bool IsUp, string? Link);
 
 /// <summary>What a router holds of a former daemon.</summary>
 internal sealed record RouterRemains(ImmutableArray<string> Chains, SortedDictionary<string, LinkEntry> Links);
