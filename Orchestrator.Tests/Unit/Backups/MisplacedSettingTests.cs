@@ -20,6 +20,15 @@ internal sealed class MisplacedSettingTests
     public async Task Settings_that_apply_and_foreign_extensions_cause_no_warning(string volumes) =>
         Assert.That(await WarningsAsync(Compose(volumes)), Does.Not.Contain("no effect"));
 
+    [TestCase("x-swarmnet-backup:", "{}", true)]
+    [TestCase("x-swarmnet-bakup: &policy", "{}", true)]
+    [TestCase("x-swarmnet-backup: &policy", "{ x-swarmnet-backup: *policy }", false)]
+    [TestCase("x-swarmnet-backup: &policy", "{ x-swarmnet-backup: { <<: *policy, repository: /other } }", false)]
+    [TestCase("x-own:", "{}", false)]
+    public async Task At_the_top_level_unless_an_alias_uses_it(string key, string volume, bool warns) => Assert.That(
+        await WarningsAsync($"{key} {Policy}\n{Compose($"data: {volume}")}"),
+        warns ? Does.Contain("has no effect at the top level") : Does.Not.Contain("no effect"));
+
     [TestCase("PersistentVolumeClaim", "labels", "swarmnet.backup.schedule", "of a claim")]
     [TestCase("PersistentVolumeClaim", "annotations", "swarmnet.bakup.schedule", "of a claim")]
     [TestCase("Service", "annotations", "swarmnet.primary.http", "of the workload")]

@@ -173,14 +173,12 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             WarnOfUnreadExtensions();
     }
 
-    /// <summary>Compose accepts any extension, so a misspelled or misplaced one of swarmnet is no error.</summary>
     public void WarnOfUnreadExtensions()
     {
         foreach (var entry in map.Entries)
-            if (entry.Key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase) && !_asked.Contains(entry.Key))
+            if (MisplacedExtensions.IsOurs(entry.Key) && !_asked.Contains(entry.Key))
                 Warning(entry.Key, "has no effect. " + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
-                    ?? $"Write {BackupSection.Key} in an entry of the top-level volumes, and "
-                    + $"{ServiceAutoscaling.Key} or {ServicePod.Key} directly in a service"));
+                    ?? MisplacedExtensions.Advice));
     }
 
     public T? Read<T>(string key, Func<string, T> parse)

@@ -51,6 +51,7 @@ internal sealed class ProjectReader
         if (value is not YamlMap map)
             throw _problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
+        MisplacedExtensions.WarnAtTopLevel(map, _problems);
         return Variables.StayWritten ? map : new Interpolation(Variables.Find, _problems).Apply(map);
     }
 

@@ -1,0 +1,33 @@
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>Compose accepts any extension, so a misplaced one of swarmnet causes only a warning.</summary>
+internal static class MisplacedExtensions
+{
+    public const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, and "
+        + "x-swarmnet-autoscale or x-swarmnet-pod directly in a service";
+
+    public static bool IsOurs(string key) => key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>A top-level extension has an effect only through an alias.</summary>
+    /// <param name="file">before interpolation, when an alias still shares its scalars with its anchor</param>
+    public static void WarnAtTopLevel(YamlMap file, ProblemList problems)
+    {
+        HashSet<YamlText>? used = null;
+        foreach (var entry in file.Entries.Where(entry => IsOurs(entry.Key) && Interpolation.IsUnread(entry.Key)))
+        {
+            used ??= file.Entries.Where(section => !Interpolation.IsUnread(section.Key))
+                .SelectMany(section => ScalarsOf(section.Value))
+                .ToHashSet<YamlText>(ReferenceEqualityComparer.Instance);
+            var scalars = ScalarsOf(entry.Value).ToArray();
+            if (scalars.Length > 0 && !used.Overlaps(scalars))
+                problems.Warning(entry.KeyPlace, $"{Shown.Short(entry.Key)}: has no effect at the top level. {Advice}");
+        }
+    }
+
+    private static IEnumerable<YamlText> ScalarsOf(YamlValue value) => value switch
+    {
+        YamlList list => list.Items.SelectMany(ScalarsOf),
+        YamlMap map => map.Entries.SelectMany(entry => ScalarsOf(entry.Value)),
+        _ => [(YamlText)value],
+    };
+}
