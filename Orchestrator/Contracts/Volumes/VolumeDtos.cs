@@ -17,6 +17,12 @@ public sealed record ClusterVolumeDto
 
     /// <summary>Absent without a backup policy.</summary>
     public BackupStatusDto? Backup { get; set; }
+
+    /// <summary>
+    /// Host names of the nodes that have not connected since a cluster restore, and may have further copies. Absent if
+    /// there are none, and in lists.
+    /// </summary>
+    public IReadOnlyList<string>? UnreportedNodes { get; set; }
 }
 
 public sealed record VolumeMoveDto

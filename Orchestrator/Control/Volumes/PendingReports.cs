@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Volumes;
 internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>Without the former node ids of hosts that have reported under a new one.</summary>
-    private Node[] Unreported => field ??=
+    public Node[] Unreported => field ??=
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
             .OrderBy(node => node.IsDown).ThenByDescending(node => node.Meta.Version),

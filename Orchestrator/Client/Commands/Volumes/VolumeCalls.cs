@@ -6,15 +6,18 @@ namespace Orchestrator.Client.Commands.Volumes;
 internal static class VolumeCalls
 {
     /// <returns>none if the volume does not exist</returns>
-    public static async Task<IReadOnlyList<VolumeCopyDto>> CopiesAsync(ApiClient api, string name, CancellationToken ct)
+    public static async Task<IReadOnlyList<VolumeCopyDto>> CopiesAsync(
+        ApiClient api, string name, CancellationToken ct) => (await FindAsync(api, name, ct))?.Copies ?? [];
+
+    public static async Task<ClusterVolumeDto?> FindAsync(ApiClient api, string name, CancellationToken ct)
     {
         try
         {
-            return (await api.GetVolumeAsync(name, ct)).Copies;
+            return await api.GetVolumeAsync(name, ct);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
-            return [];
+            return null;
         }
     }
 

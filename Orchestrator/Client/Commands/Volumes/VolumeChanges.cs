@@ -112,7 +112,8 @@ internal static class VolumeChanges
         Invocation run, string name, bool onlyStale, string? incomplete, CancellationToken ct)
     {
         var node = await NodeAsync(run, ct);
-        var targets = (await VolumeCalls.CopiesAsync(run.Api, name, ct))
+        var volume = await VolumeCalls.FindAsync(run.Api, name, ct);
+        var targets = (volume?.Copies ?? [])
             .Where(copy => node is null || copy.NodeId == node)
             .Where(copy => incomplete is not null
                 ? copy.State == VolumeCopyDto.Incomplete && copy.EngineName == incomplete
@@ -125,6 +126,10 @@ internal static class VolumeChanges
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");
         await run.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, ct);
+        if (node is null && !onlyStale)
+            foreach (var host in volume?.UnreportedNodes ?? [])
+                run.Error.WriteLine($"Warning: node {host} has not connected since the cluster was restored. If it has "
+                    + $"a newer copy, volume {name} reappears when the node connects: remove the volume again then.");
         var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {
