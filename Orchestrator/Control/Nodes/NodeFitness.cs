@@ -50,10 +50,15 @@ internal static class NodeFitness
         return IsProtected(state, task) && (IsLost(state, task) || !plan.Admits(task, StopPurpose.Eviction));
     }
 
-    /// <summary>Among the task and its sharers, one has a budget and one is bound to the node by its data.</summary>
+    /// <summary>
+    /// Among the task and its sharers, one restores a dump, or one has a budget and one is bound to the node by its
+    /// data.
+    /// </summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
         ServiceTask[] together = [.. AvailabilityGate.WithSharers(state, [task])];
+        if (together.Any(one => VolumeHolds.RestoredBy(state, one) is not null))
+            return true;
         return together.Any(one => AvailabilityGate.HasBudget(state, one))
             && together.Any(one => VolumeFailover.IsPinned(state, one));
     }
@@ -84,7 +89,7 @@ internal static class NodeFitness
     /// replaces it.
     /// </summary>
     public static Eviction? DrainEvictionOf(ServiceTask task) =>
-        task.Eviction is { Gentle: true, Drains: false } ? null : task.Eviction;
+        task.Eviction is { IsRebalancing: true } ? null : task.Eviction;
 
     /// <summary>False for a task that stays until the drain has moved its volumes.</summary>
     public static bool IsDrained(StateSnapshot state, ServiceTask task) =>

@@ -90,7 +90,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
 
     /// <summary>A move that only improves the spread is not worth another queue's task.</summary>
     private bool IsRebalanced(ServiceTask task) => task.Restart is { } restart && state.Task(restart.Replaces)
-        is { Eviction: { Gentle: true, Drains: false }, Desired: <= TaskState.Complete };
+        is { Eviction.IsRebalancing: true, Desired: <= TaskState.Complete };
 
     /// <summary>
     /// The task that it replaces is stopping. The search misses that node while the old task blocks it with a host

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
@@ -36,8 +37,11 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
 
     /// <param name="tasks">stopped together, and with their sharers</param>
     /// <returns>null if they may stop now</returns>
-    public string? ReasonToWait(IEnumerable<ServiceTask> tasks, StopPurpose purpose)
+    public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopPurpose purpose)
     {
+        foreach (var task in WithSharers(_state, tasks))
+            if (VolumeHolds.RestoredBy(_state, task) is { } copy)
+                return VolumeHolds.TextOf(copy);
         var serving = ServingAmong(tasks, purpose);
         var ids = serving.Select(task => task.Id).ToHashSet();
         foreach (var limit in LimitsOf(serving, purpose))

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -11,7 +12,7 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
-    /// <summary>The tasks of other services that share a budget trigger no reconciliation of this one.</summary>
+    /// <summary>Neither other services that share a budget nor the end of a restore trigger a reconciliation.</summary>
     private static readonly TimeSpan BudgetPoll = TimeSpan.FromSeconds(1);
 
     private readonly SortedMapBuilder<ServiceTask> _tasks =
@@ -100,7 +101,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         gate ??= _gate ??= NewGate();
         if (gate.Admit([task], purpose) is null)
             return true;
-        if (gate.SpansServices || State.SharersOf(task.Id).Count > 0)
+        if (gate.SpansServices || State.SharersOf(task.Id).Count > 0 || VolumeHolds.RestoredBy(State, task) is not null)
             WakeAt(Now + BudgetPoll);
         return false;
     }

@@ -26,6 +26,21 @@ internal static class VolumeHolds
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
         copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
 
+    /// <summary>A stop of the task would leave its database partly restored.</summary>
+    /// <returns>null unless the task writes to a copy for which a dump is, or is about to be, read</returns>
+    public static Volume? RestoredBy(StateSnapshot state, ServiceTask task)
+    {
+        if (state.Volumes.IsEmpty || task is not { Status.State: TaskState.Running, NodeId: { } node }
+            || !state.SpecOf(task).Template.HasMounts() || state.Node(node) is not { IsDown: false })
+            return null;
+        foreach (var copy in state.VolumesOn(node))
+            if (copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }
+                && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true }
+                && DumpLoads.IsWritten(copy, VolumeMounts.Of(state, task)))
+                return copy;
+        return null;
+    }
+
     /// <summary>Reserves the copies for an operation, and lets their tasks run. Check <see cref="TextOf"/> first.
     /// </summary>
     public static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)

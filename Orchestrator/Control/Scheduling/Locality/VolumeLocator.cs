@@ -58,7 +58,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         var policy = VolumeFailover.Of(state, task.ServiceId);
         var last = LastRunOf(task);
         var isRebalanced = (last?.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
-            .Any(moved => moved?.Eviction is { Gentle: true, Drains: false });
+            .Any(moved => moved?.Eviction is { IsRebalancing: true });
         var required = ImmutableArray.CreateBuilder<VolumeLocation>();
         var (own, others) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))

@@ -138,7 +138,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     /// <summary>As in Kubernetes, a priority overrides a budget only if there are no other victims.</summary>
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
         victims.Any(victim => AvailabilityGate.HasBudget(state, victim.Holder))
-        && Gate.ReasonToWait(victims.Select(victim => victim.Holder), StopPurpose.Eviction) is not null;
+        && Gate.ReasonToWait([.. victims.Select(victim => victim.Holder)], StopPurpose.Eviction) is not null;
 
     /// <summary>The filters look at the candidate: it is shown to them as it would be.</summary>
     public static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)

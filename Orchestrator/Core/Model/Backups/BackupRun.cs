@@ -100,6 +100,10 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     public bool IsRestore => Source.Length > 0;
 
+    /// <summary>Includes the preparation, so that no stop is decided just before the command starts.</summary>
+    public bool IsReadingDump =>
+        IsRestore && !Settings.Command.IsEmpty && Phase is BackupPhase.Preparing or BackupPhase.Importing;
+
     public bool IsOver => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
     /// <summary>Equal for the runs of one volume, and for those of the cluster state.</summary>

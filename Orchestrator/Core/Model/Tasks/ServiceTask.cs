@@ -203,6 +203,8 @@ public sealed record Eviction
 
     /// <summary>Its node is drained: where that ends before the task has moved, it stays.</summary>
     [Key(4)] public bool Drains { get; init; }
+
+    public bool IsRebalancing => Gentle && !Drains;
 }
 
 /// <summary>Why and when a replacement task may start.</summary>
