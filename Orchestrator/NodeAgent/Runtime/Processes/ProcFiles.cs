@@ -6,6 +6,11 @@ internal readonly record struct ProcEntry(int Pid, int Parent, int Session, char
     internal long StartTicks { get; init; }
 
     internal long CpuTicks { get; init; }
+
+    /// <summary>Bit N - 1 is set if signal N has a handler.</summary>
+    internal ulong CaughtSignals { get; init; }
+
+    internal bool Catches(int signal) => (CaughtSignals & (1UL << (signal - 1))) != 0;
 }
 
 /// <summary>Reads /proc.</summary>
@@ -27,14 +32,28 @@ internal static class ProcFiles
 
         // Counted from field 3, the first one after the name, which may itself hold blanks and parentheses.
         var fields = text[(end + 2)..].Split(' ');
-        if (fields.Length < 22)
+        if (fields.Length < 32)
             return null;
         return new ProcEntry(pid, int.Parse(fields[1]), int.Parse(fields[3]), fields[0][0])
         {
             CpuTicks =
                 long.Parse(fields[11]) + long.Parse(fields[12]) + long.Parse(fields[13]) + long.Parse(fields[14]),
             StartTicks = long.Parse(fields[19]),
+            CaughtSignals = ulong.Parse(fields[31]),
         };
+    }
+
+    /// <returns>empty if the process has ended or belongs to another user</returns>
+    internal static string ExecutableOf(int pid)
+    {
+        try
+        {
+            return new FileInfo($"/proc/{pid}/exe").LinkTarget ?? "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
     }
 
     internal static IEnumerable<ProcEntry> All()

@@ -25,9 +25,10 @@ internal sealed class CommandProcess(ProcEntry leader)
     public async Task EndAsync(TimeProvider time)
     {
         var members = Members([]);
-        foreach (var member in members)
+        var shells = members.FindAll(ReapsAfterInterrupt);
+        foreach (var member in shells.Union(members))
         {
-            _ = LibC.kill(member.Pid, LibC.SIGHUP);
+            _ = LibC.kill(member.Pid, shells.Contains(member) ? LibC.SIGINT : LibC.SIGHUP);
             _ = LibC.kill(member.Pid, LibC.SIGCONT);
         }
         for (var start = time.GetTimestamp(); members.Exists(Lives) && time.GetElapsedTime(start) < Grace;)
@@ -36,6 +37,17 @@ internal sealed class CommandProcess(ProcEntry leader)
             foreach (var member in members)
                 _ = LibC.kill(member.Pid, LibC.SIGKILL);
     }
+
+    /// <summary>
+    /// After SIGHUP a shell exits at once and leaves its children to PID 1. If that is PostgreSQL, it takes a killed
+    /// child for a crashed backend and drops all connections. After SIGINT, <c>sh -c</c> of dash and BusyBox reaps its
+    /// children and then exits. Bash, or a script with a trap, would continue with its next command.
+    /// </summary>
+    private static bool ReapsAfterInterrupt(ProcEntry process) => process.Catches(LibC.SIGINT)
+        && !process.Catches(LibC.SIGHUP)
+        && Path.GetFileName(ProcFiles.ExecutableOf(process.Pid)) is "dash" or "busybox"
+        && ProcFiles.TryRead($"/proc/{process.Pid}/cmdline").Split('\0') is [var name, ['-', .., 'c'], var script, ..]
+        && name.EndsWith("sh", StringComparison.Ordinal) && !script.Contains("trap ", StringComparison.Ordinal);
 
     private static bool Lives(ProcEntry process) => ProcFiles.Lives(process.Pid, process.StartTicks);
 
