@@ -47,6 +47,16 @@ internal sealed class DumpRestoreTests
         Assert.That(IsRunning, Is.False);
     }
 
+    [TestCase(ResticOperation.RestoreStream, true)]
+    [TestCase(ResticOperation.List, false)]
+    public void A_failure_after_the_command_has_started_warns_of_partial_data(ResticOperation failing, bool warns)
+    {
+        _rig.Fails = request => request.Operation == failing;
+        var run = _rig.Finish(_run);
+        Assert.That(run.Phase, Is.EqualTo(BackupPhase.Failed));
+        Assert.That(run.Warning, warns ? Does.Contain("a part of the dump") : Is.Empty);
+    }
+
     [Test]
     public void Every_voluntary_stop_waits([Values] StopPurpose purpose) => Assert.That(
         new AvailabilityGate(_rig.State).ReasonToWait([_rig.State.Task(_task)!], purpose),

@@ -329,6 +329,9 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
     private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> members)
     {
+        if (phase == BackupPhase.Failed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
+            members = members.Select(member => member.Warned(
+                "the command may have applied a part of the dump: repeat the restore before you use the data"));
         IEnumerable<Change> tasks = [];
         if (LoadingCopy is { } loading)
             tasks = phase == BackupPhase.Succeeded

@@ -53,8 +53,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     }
 
     private static string Interrupted(BackupRun run) =>
-        (run.Waiting.Length > 0 ? run.Waiting : "the run was interrupted by a change of leader")
-        + (run.Phase == BackupPhase.Importing ? ". The command may have read a part of the dump" : "");
+        run.Waiting.Length > 0 ? run.Waiting : "the run was interrupted by a change of leader";
 
     /// <summary>The text comes from a task or a server, and is printed on terminals.</summary>
     public static string Clean(string text) => string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
