@@ -12,6 +12,7 @@ services:
         swarmnet.ready.http: :8000/ready
   db:
     image: postgres:17
+    init: true
     environment:
       POSTGRES_PASSWORD_FILE: /run/secrets/password
     secrets: [password]

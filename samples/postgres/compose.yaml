@@ -1,6 +1,7 @@
 services:
   db:
     image: postgres:17
+    init: true
     environment:
       POSTGRES_PASSWORD_FILE: /run/secrets/password
     secrets: [password]

@@ -112,6 +112,23 @@ internal sealed class TaskAccessLabTests(string runtime)
     }
 
     [Test]
+    public async Task Only_an_interactive_shell_warns_if_PostgreSQL_is_PID_1()
+    {
+        if (runtime != "docker")
+            Assert.Pass("The supervisor of a process task reaps its orphans.");
+        foreach (var (name, init) in new[] { ("bare", "false"), ("reaped", "true") })
+        {
+            (await _cluster.Manager.SwarmnetAsync(
+                "service", "create", "--name", name, $"--init={init}", "--stop-signal", "KILL", "--no-resolve-image", "busybox:local",
+                "sh", "-c", "printf postgres >/proc/$$/comm; sleep 6000; true")).Succeeded();
+            using var terminal = Terminal($"{Programs.Swarmnet} -H {Host} exec -it {name} sh");
+            Assert.That(await terminal.ExpectAsync("(?s)^(.*)# "), init == "true" ? Does.Not.Contain("Warning") : Does.Contain("--init"));
+            await ScriptAsync($"echo echo one | sn exec -i {name} sh 2>&1; sn exec -t {name} sh -c 'printf two' 2>&1", "one two");
+            await _cluster.MustAsync($"service rm {name}");
+        }
+    }
+
+    [Test]
     public async Task A_signal_reaches_a_command_that_reads_none_of_its_input()
     {
         using var client = new Conversation(Shell(

@@ -37,6 +37,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             TTY = request.Tty, AttachStdin = request.Stdin, AttachStdout = true, AttachStderr = true,
             DetachKeys = DetachKeys,
         };
+        var warning = await OrphanWarning.FindAsync(engine, containerId, request, ct);
         _id = (await engine.AskAsync(
             (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, parameters, token), ct)).ID;
         var body = request.Tty ? $$"""{"Tty":true,"ConsoleSize":[{{request.Rows}},{{request.Columns}}]}""" : "{}";
@@ -49,6 +50,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             if (await exchange.ReadStatusSoonAsync(time, ct) is var status and not HttpStatusCode.SwitchingProtocols)
                 throw await exchange.ReadRefusalAsync(status, ct);
             await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready), ct);
+            if (warning is not null)
+                await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Data, warning), ct);
             return await RelayAsync(exchange.Stream, request, ct);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)

@@ -43,16 +43,16 @@ internal static class ProcFiles
         };
     }
 
-    /// <returns>empty if the process has ended or belongs to another user</returns>
-    internal static string ExecutableOf(int pid)
+    /// <returns>null if the link cannot be read</returns>
+    internal static string? LinkTarget(string path)
     {
         try
         {
-            return new FileInfo($"/proc/{pid}/exe").LinkTarget ?? "";
+            return new FileInfo(path).LinkTarget;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return "";
+            return null;
         }
     }
 

@@ -45,7 +45,7 @@ internal sealed class CommandProcess(ProcEntry leader)
     /// </summary>
     private static bool ReapsAfterInterrupt(ProcEntry process) => process.Catches(LibC.SIGINT)
         && !process.Catches(LibC.SIGHUP)
-        && Path.GetFileName(ProcFiles.ExecutableOf(process.Pid)) is "dash" or "busybox"
+        && Path.GetFileName(ProcFiles.LinkTarget($"/proc/{process.Pid}/exe")) is "dash" or "busybox"
         && ProcFiles.TryRead($"/proc/{process.Pid}/cmdline").Split('\0') is [var name, ['-', .., 'c'], var script, ..]
         && name.EndsWith("sh", StringComparison.Ordinal) && !script.Contains("trap ", StringComparison.Ordinal);
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Orchestrator.Core.Primitives.Linux;
+using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Runtime.Usage;
 
@@ -43,17 +44,7 @@ internal sealed class KernelFiles(string root = "")
     public bool Exists(string path) => Path.Exists(root + path);
 
     /// <returns>null if the link cannot be read</returns>
-    public string? LinkTarget(string path)
-    {
-        try
-        {
-            return new FileInfo(root + path).LinkTarget;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
+    public string? LinkTarget(string path) => ProcFiles.LinkTarget(root + path);
 
     /// <returns>the names of the subdirectories; none if the directory cannot be read</returns>
     public string[] List(string path)
