@@ -3,6 +3,9 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Tests.Unit.Kubernetes;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
 
@@ -19,10 +22,11 @@ internal sealed class DumpRestoreTests
     public void BeginRestore()
     {
         _rig = new BackupRig("data");
+        _rig.Cluster.Update(_rig.Db, Demanding);
         _rig.SetPolicy("data", consistency: BackupConsistency.Command);
         _rig.Write("rows");
         _rig.BackUp("data");
-        _task = _rig.State.TasksOf(_rig.Db).Values.Single().Id;
+        _task = _rig.Cluster.Plane.Running(_rig.Db).Single().Id;
         _run = _rig.Queue("data", run => run with { Source = "data" });
         _rig.Cluster.Plane.Apply([.. BackupPlanner.Decide(_rig.State, _rig.Cluster.Plane.Now, _ => false)]);
     }
@@ -38,6 +42,8 @@ internal sealed class DumpRestoreTests
         _rig.Cluster.Run();
         Assert.That(IsRunning);
         Assert.That(new BlockedStops(_rig.State).ReasonOf(_rig.State.Task(_task)!), Does.Contain("being restored"));
+        if (!drains)
+            Assert.That(UpdateGate.StatusOf(_rig.State, _rig.State.Service(_rig.Db)!)!.Message, Does.StartWith("update waits for a task"));
         var context = new ReconcileContext(_rig.State, _rig.Cluster.Plane.Now, _rig.Cluster.Plane.Ids);
         Assert.That(ServiceReconciler.Decide(context, _rig.Db).WakeAt, Is.EqualTo(context.Now.AddSeconds(1)));
 
@@ -45,6 +51,51 @@ internal sealed class DumpRestoreTests
         _rig.Fails = request => fails && request.Operation == ResticOperation.RestoreStream;
         Assert.That(_rig.Finish(_run).Phase, Is.EqualTo(fails ? BackupPhase.Failed : BackupPhase.Succeeded));
         Assert.That(IsRunning, Is.False);
+    }
+
+    [Test]
+    public void Scaling_down_waits_and_says_so()
+    {
+        var spec = _rig.State.Service(_rig.Db)!.Spec;
+        Assert.That(VolumeWarnings.Of(spec, _rig.State), Is.Empty);
+        Assert.That(VolumeWarnings.Of(spec with { Mode = spec.Mode with { Replicas = 0 } }, _rig.State.In("")).Single(),
+            Does.Contain("swarmnet volume backup --cancel data"));
+
+        _rig.Cluster.Scale(_rig.Db, 0);
+        Assert.That(IsRunning);
+        var context = new ReconcileContext(_rig.State, _rig.Cluster.Plane.Now, _rig.Cluster.Plane.Ids);
+        Assert.That(ServiceReconciler.Decide(context, _rig.Db).WakeAt, Is.EqualTo(context.Now.AddSeconds(1)));
+
+        Assert.That(_rig.Finish(_run).Phase, Is.EqualTo(BackupPhase.Succeeded));
+        Assert.That(IsRunning, Is.False);
+    }
+
+    [Test]
+    public void Preemption_waits([Values(ModeKind.Replicated, ModeKind.Global)] ModeKind mode)
+    {
+        var urgent = _rig.Cluster.Plane.AddService("urgent", 1, spec => VolumeCluster.Only(Demanding(spec), "a") with
+        {
+            Mode = spec.Mode with { Kind = mode },
+            Labels = spec.Labels.Add("swarmnet.priority", "10").Add("swarmnet.preempt", "true"),
+        });
+        _rig.Cluster.Run();
+        Assert.That(IsRunning);
+
+        Assert.That(_rig.Finish(_run).Phase, Is.EqualTo(BackupPhase.Succeeded));
+        Assert.That((IsRunning, _rig.Cluster.NodesOf(urgent)), Is.EqualTo((false, "a")));
+    }
+
+    [TestCase("node drain -d --deadline 1m a", true)]
+    [TestCase("node update --availability drain --deadline 0s a", true)]
+    [TestCase("node drain -d a", false)]
+    public async Task A_drain_warns_that_its_deadline_does_not_wait(string command, bool warns)
+    {
+        await using var cluster = await ManifestCluster.StartAsync();
+        foreach (var row in new IStoreObject[] { _rig.State.Nodes["a"], _rig.State.All(StoredKinds.BackupRuns)[_run], _rig.Active.Single() })
+            await cluster.Host.ApplyAsync(Change.Create(row.WithMeta(new())));
+        var outcome = await cluster.RunAsync(command);
+        Assert.That(outcome.Out, Is.EqualTo("a\n"), outcome.Error);
+        Assert.That(outcome.Error, warns ? Does.Contain("volume data is being restored") : Does.Not.Contain("being restored"));
     }
 
     [TestCase(ResticOperation.RestoreStream, true)]
@@ -69,4 +120,10 @@ internal sealed class DumpRestoreTests
         _rig.Cluster.Update(_rig.Db);
         Assert.That(IsRunning, Is.False);
     }
+
+    /// <summary>Only one such task fits on a node.</summary>
+    private static ServiceSpec Demanding(ServiceSpec spec) => spec with
+    {
+        Template = spec.Template with { Resources = new() { Reservations = new() { NanoCpus = 3 * ControlPlane.Core } } },
+    };
 }

@@ -91,6 +91,9 @@ public sealed record VolumeCopyDto
     public const string Removing = "removing";
     public const string Incomplete = "incomplete";
 
+    /// <summary>The <see cref="Operation"/> during a restore.</summary>
+    public const string Restoring = "being restored";
+
     [JsonPropertyName("ID")]
     public string Id { get; set; } = "";
 

@@ -56,9 +56,9 @@ internal static class NodeFitness
     /// </summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
-        ServiceTask[] together = [.. AvailabilityGate.WithSharers(state, [task])];
-        if (together.Any(one => VolumeHolds.RestoredBy(state, one) is not null))
+        if (VolumeHolds.RestoredBy(state, task) is not null)
             return true;
+        ServiceTask[] together = [.. AvailabilityGate.WithSharers(state, [task])];
         return together.Any(one => AvailabilityGate.HasBudget(state, one))
             && together.Any(one => VolumeFailover.IsPinned(state, one));
     }

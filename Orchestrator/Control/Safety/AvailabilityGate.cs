@@ -39,7 +39,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopPurpose purpose)
     {
-        foreach (var task in WithSharers(_state, tasks))
+        foreach (var task in tasks)
             if (VolumeHolds.RestoredBy(_state, task) is { } copy)
                 return VolumeHolds.TextOf(copy);
         var serving = ServingAmong(tasks, purpose);

@@ -206,7 +206,7 @@ internal sealed class SchedulingRun(
                 continue;
             }
             var reason = RefusalReason.OnItsNode(group, node);
-            wakes |= reason.Wakes;
+            wakes |= reason.Wakes | WakeEvents.Volumes; // the end of a restore makes its task preemptible
             // Nobody is pushed out for a task whose node is gone.
             if (node is null)
                 _refused.Add(next, reason.Text);

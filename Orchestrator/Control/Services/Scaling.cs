@@ -93,6 +93,9 @@ internal static class Scaling
     /// <summary>The slots go with their history: nothing would ever clear that away.</summary>
     private static void Shrink(TaskPlan plan, HashSet<int> slots)
     {
+        // All of them wait, because a gap in the slot numbers would remain if the service grew again meanwhile.
+        if (plan.Wanted.Any(task => slots.Contains(task.Slot) && plan.WaitsForRestore(task)))
+            return;
         foreach (var task in plan.Tasks.Where(task => slots.Contains(task.Slot)))
             plan.Desire(task, TaskState.Remove);
     }

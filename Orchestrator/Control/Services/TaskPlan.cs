@@ -98,12 +98,23 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <param name="gate">by default the plan's own, whose conditions are part of the decision</param>
     public bool Admits(ServiceTask task, StopPurpose purpose, AvailabilityGate? gate = null)
     {
+        if (WaitsForRestore(task))
+            return false;
         gate ??= _gate ??= NewGate();
         if (gate.Admit([task], purpose) is null)
             return true;
-        if (gate.SpansServices || State.SharersOf(task.Id).Count > 0 || VolumeHolds.RestoredBy(State, task) is not null)
+        if (gate.SpansServices || State.SharersOf(task.Id).Count > 0)
             WakeAt(Now + BudgetPoll);
         return false;
+    }
+
+    /// <summary>Whether the task must keep running to restore a dump. If so, the decision is retried soon.</summary>
+    public bool WaitsForRestore(ServiceTask task)
+    {
+        if (VolumeHolds.RestoredBy(State, task) is null)
+            return false;
+        WakeAt(Now + BudgetPoll);
+        return true;
     }
 
     /// <summary>Stops a task that could keep running, unless its service cannot spare it now.</summary>

@@ -42,7 +42,8 @@ internal static class UpdateGate
             || new BlockedStops(state).ReasonOfUpdate(service) is not { } reason)
             return service.UpdateStatus;
         var subject = status.State == UpdateState.Updating ? "update" : $"{status.Message}; rollback";
-        return status with { Message = $"{subject} waits for ready replicas: {reason}" };
+        // Clients recognize a held update by the words "update waits for".
+        return status with { Message = $"{subject} waits for a task that cannot stop yet: {reason}" };
     }
 
     /// <summary>Of the last run that a user caused. A later scheduled run counts only if it succeeds.</summary>

@@ -27,11 +27,16 @@ internal static class VolumeHolds
         copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
 
     /// <summary>A stop of the task would leave its database partly restored.</summary>
-    /// <returns>null unless the task writes to a copy for which a dump is, or is about to be, read</returns>
+    /// <returns>the copy for which the task or one of its sharers reads a dump, or is about to; else null</returns>
     public static Volume? RestoredBy(StateSnapshot state, ServiceTask task)
     {
-        if (state.Volumes.IsEmpty || task is not { Status.State: TaskState.Running, NodeId: { } node }
-            || !state.SpecOf(task).Template.HasMounts() || state.Node(node) is not { IsDown: false })
+        if (state.Volumes.IsEmpty || task.NodeId is not { } node)
+            return null;
+        foreach (var sharer in state.SharersOf(task.Id).Values)
+            if (RestoredBy(state, sharer) is { } copy)
+                return copy;
+        if (task.Status.State != TaskState.Running || !state.SpecOf(task).Template.HasMounts()
+            || state.Node(node) is not { IsDown: false })
             return null;
         foreach (var copy in state.VolumesOn(node))
             if (copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }

@@ -55,11 +55,12 @@ internal static class NodeDrain
             ? await NodeVolumes.MoveWarningsAsync(run, node.Id, ct)
             : await NodeVolumes.WarningsAsync(run, node.Id, isRemoval: false, ct);
         var pathWarnings = await run.Api.PathWarningsAsync(node.Id, ct);
+        var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(run, node.Id, ct);
         await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
         run.Error.Write(warnings);
         if (warnings.Length > 0 && !movesVolumes)
             run.Error.WriteLine($"To take the volumes along, add {MoveVolumes}.");
-        run.Error.Write(pathWarnings);
+        run.Error.Write(pathWarnings + deadlineWarnings);
         run.Out.WriteLine(run.Arguments[0]);
         if (!waits)
             return ExitCode.Ok;

@@ -14,6 +14,16 @@ internal static class NodeVolumes
     public static Task<string> MoveWarningsAsync(Invocation run, string node, CancellationToken ct) =>
         DescribeAsync(run, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
 
+    /// <summary>For a drain with an explicit deadline, which overrides every reason to keep a task running.</summary>
+    public static Task<string> DeadlineWarningsAsync(Invocation run, string node, CancellationToken ct) =>
+        DescribeAsync(run, node, DeadlineWarning, ct);
+
+    private static string DeadlineWarning(NamespaceView view, string name, VolumeCopyDto copy) =>
+        copy is { Operation: VolumeCopyDto.Restoring, State: not (VolumeCopyDto.Stale or VolumeCopyDto.Incomplete) }
+            ? $"Warning: volume {view.Qualify(name)} is {copy.Operation}. If its task is still reading a dump at the "
+                + "deadline, the restore fails and may leave partial data.\n"
+            : "";
+
     private static async Task<string> DescribeAsync(
         Invocation run, string node, Func<NamespaceView, string, VolumeCopyDto, string> describe, CancellationToken ct)
     {

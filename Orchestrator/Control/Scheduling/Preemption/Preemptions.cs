@@ -1,5 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
@@ -121,6 +122,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         Occupant[] lower = [.. occupants.Where(occupant => !occupant.IsLeaving && occupant.Level < who.Priority.Level
             && occupant.Spec.Namespace == who.Group.Request.Spec.Namespace
             && !who.Needed.Contains(occupant.Holder.ServiceId)
+            && VolumeHolds.RestoredBy(state, occupant.Holder) is null
             && !_kept.Contains((candidate, occupant.Holder.ServiceId)))];
         if (lower.Length == 0)
             return null;

@@ -18,6 +18,9 @@ internal static class VolumeWarnings
         var old = state.ServiceNamed(spec.Name);
         foreach (var warning in StartFirstWarnings.Of(spec))
             yield return warning;
+        if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
+            foreach (var warning in OfScalingDown(state, old))
+                yield return warning;
         if (PathHomes.Of(state, spec) is { IsConfirmed: true } home && state.Node(home.NodeId) is { } node
             && !PlacementFit.Allows(node, spec))
         {
@@ -44,6 +47,11 @@ internal static class VolumeWarnings
                 yield return SharedByReplicas(state, name, EngineNames.Plain(name));
         }
     }
+
+    private static IEnumerable<string> OfScalingDown(StateSnapshot state, Service service) =>
+        state.TasksOf(service.Id).Values.Select(task => VolumeHolds.RestoredBy(state, task)).OfType<Volume>()
+            .Select(copy => $"{VolumeHolds.TextOf(copy)}, so its task stops only after the restore. To cancel the "
+                + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
 
     private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)
     {
