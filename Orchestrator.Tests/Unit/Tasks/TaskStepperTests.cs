@@ -61,6 +61,16 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
+    public void A_task_that_scales_to_zero_is_checked_more_often()
+    {
+        var wanted = Listener() with { ServiceLabels = StringMap.Empty.Add("swarmnet.autoscale", "min=0,max=1") };
+        var story = new TaskStory(wanted) { Listens = false };
+        Assert.That(story.Run(), Does.EndWith("retry(10)"));
+        Assert.That(story.After(TimeSpan.FromMilliseconds(200)), Is.EqualTo("probe retry(20)"));
+        Assert.That(story.After(TimeSpan.FromSeconds(4)), Is.EqualTo("probe retry(50)"));
+    }
+
+    [Test]
     public void A_task_that_never_listens_is_looked_at_less_and_less_and_runs_after_ten_seconds()
     {
         var story = new TaskStory(Listener()) { Listens = false };

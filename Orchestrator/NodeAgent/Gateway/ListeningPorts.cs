@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
@@ -31,14 +33,13 @@ internal static class ListeningPorts
     /// <returns>false also when the process is gone; true when this daemon may not look</returns>
     public static bool Has(int pid, IEnumerable<uint> ports, bool oneIsEnough)
     {
-        if (TableOf(pid) is not { } table)
+        if (Find(pid) is not { } listening)
             return true;
-        var listening = In(table).ToHashSet();
         return oneIsEnough ? ports.Any(listening.Contains) : ports.All(listening.Contains);
     }
 
     /// <returns>nothing if the process is gone, or if this daemon may not look</returns>
-    public static IEnumerable<uint> Of(int pid) => In(TableOf(pid) ?? []);
+    public static IEnumerable<uint> Of(int pid) => Find(pid) ?? [];
 
     /// <summary>Others have connections to what listens there.</summary>
     /// <param name="onlyUnserved">
@@ -67,6 +68,17 @@ internal static class ListeningPorts
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static IEnumerable<uint> In(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);
+
+    /// <inheritdoc cref="TableOf"/>
+    private static HashSet<uint>? Find(int pid)
+    {
+        if (TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners)
+            return [.. listeners.Where(one => !IsLoopback(one.Address)).Select(one => (uint)one.Port)];
+        return TableOf(pid) is { } table ? [.. In(table)] : null;
+    }
+
+    private static bool IsLoopback(IPAddress address) =>
+        IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
 
     /// <summary>The peer is in 169.254.0.0/18, which the kernel writes with its bytes reversed.</summary>
     private static bool IsFromProxy(string line) =>

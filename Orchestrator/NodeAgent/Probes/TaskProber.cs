@@ -19,6 +19,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     private static readonly TimeSpan QuickPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CommandPause = TimeSpan.FromSeconds(1);
 
+    /// <summary>Replaces <see cref="QuickPause"/> while requests may be held for the task.</summary>
+    private static readonly TimeSpan ActivationPause = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Before another reason for the same answer is told, doubled each time: some have the time of day in it.
     /// </summary>
     private static readonly TimeSpan ReasonPause = TimeSpan.FromSeconds(30);
@@ -183,9 +186,12 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
 
     private static TimeSpan QuickPauseOf(TaskProbe probe, Subject subject, DateTimeOffset now)
     {
-        var least = probe.Way is ProbeWay.Command or ProbeWay.Exec ? CommandPause : QuickPause;
+        var isCommand = probe.Way is ProbeWay.Command or ProbeWay.Exec;
         var age = now - subject.StartedAt;
-        return Shorter(age / 10 < least || age < subject.Urgency ? least : age / 10, probe.Times.Interval);
+        if (age < subject.Urgency)
+            return Shorter(isCommand ? CommandPause : ActivationPause, probe.Times.Interval);
+        var least = isCommand ? CommandPause : QuickPause;
+        return Shorter(age / 10 < least ? least : age / 10, probe.Times.Interval);
     }
 
     private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;

@@ -31,6 +31,9 @@ public static class TaskStepper
     /// <summary>Between two looks whether it listens, or is in use.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Between the first checks whether a task listens, if requests may be held for it.</summary>
+    private static readonly TimeSpan ActivationPause = TimeSpan.FromMilliseconds(10);
+
     /// <summary>Between two checks for long requests through a proxy.</summary>
     private static readonly TimeSpan RequestPause = TimeSpan.FromMilliseconds(250);
 
@@ -301,9 +304,15 @@ public static class TaskStepper
     private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
         running.StartedAt ?? task.Status.Timestamp;
 
-    /// <summary>Most programs listen soon. The pause grows for the others, unless requests may be held.</summary>
-    private static TimeSpan PauseAfter(TaskRecord task, TimeSpan age) =>
-        age / 10 > FirstPause && !ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels) ? age / 10 : FirstPause;
+    /// <summary>Most programs listen soon. The pause grows for the others, but little if requests may be held.
+    /// </summary>
+    private static TimeSpan PauseAfter(TaskRecord task, TimeSpan age)
+    {
+        var ticks = age.Ticks / 10;
+        return TimeSpan.FromTicks(ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels)
+            ? Math.Clamp(ticks, ActivationPause.Ticks, FirstPause.Ticks)
+            : Math.Max(ticks, FirstPause.Ticks));
+    }
 
     private static Step.Stop Stop(TaskRecord task) => new(task.ContainerId, task.Grace, Unhealthy: false);
 

@@ -1,0 +1,58 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Orchestrator.NodeAgent.Networks.Linux;
+
+/// <summary>
+/// Lists listening sockets through sock_diag. Reading <c>/proc/net/tcp</c> also scans the connection table of the whole
+/// host, which takes milliseconds even if it is empty.
+/// </summary>
+internal static class TcpListeners
+{
+    // From linux/netlink.h, linux/sock_diag.h and linux/inet_diag.h.
+    private const int SockDiag = 4, ListenState = 10;
+    private const ushort Done = 3, ByFamily = 20, DumpRequest = 0x301;
+    private const byte Ipv4 = 2, Ipv6 = 10;
+    private const int HeaderBytes = 16, RequestBytes = 72, SocketIdBytes = 48, DatagramBytes = 8192;
+
+    /// <param name="space">path of the network namespace; empty: our own</param>
+    /// <returns>null if the namespace cannot be entered, or the kernel lacks tcp_diag</returns>
+    public static List<IPEndPoint>? In(string space)
+    {
+        try
+        {
+            using var socket = NamespaceThread.OpenNetlink(space, SockDiag);
+            var found = new List<IPEndPoint>();
+            return TryDump(socket, Ipv4, found) && TryDump(socket, Ipv6, found) ? found : null;
+        }
+        catch (Exception e) when (e is NetworkException or IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The kernel produces each part of a dump during the read, so no read waits.</summary>
+    private static bool TryDump(FileStream socket, byte family, List<IPEndPoint> found)
+    {
+        socket.Write(
+        [
+            .. BitConverter.GetBytes(RequestBytes), .. BitConverter.GetBytes(ByFamily),
+            .. BitConverter.GetBytes(DumpRequest), .. new byte[8], // sequence number and port id
+            family, (byte)ProtocolType.Tcp, 0, 0, .. BitConverter.GetBytes(1 << ListenState),
+            .. new byte[SocketIdBytes],
+        ]);
+        Span<byte> buffer = stackalloc byte[DatagramBytes];
+        for (int length; (length = socket.Read(buffer)) > 0;)
+            for (var rest = buffer[..length]; !rest.IsEmpty; rest = rest[BitConverter.ToInt32(rest)..])
+            {
+                var type = BitConverter.ToUInt16(rest[4..]);
+                var body = rest[HeaderBytes..];
+                if (type != ByFamily)
+                    return type == Done && BitConverter.ToInt32(body) == 0;
+                var address = new IPAddress(body.Slice(8, family == Ipv4 ? 4 : 16));
+                found.Add(new(address, BinaryPrimitives.ReadUInt16BigEndian(body[4..])));
+            }
+        return false;
+    }
+}
