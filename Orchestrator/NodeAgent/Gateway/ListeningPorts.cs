@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Orchestrator.Core.Transport;
 using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway;
@@ -77,8 +78,7 @@ internal static class ListeningPorts
         return TableOf(pid) is { } table ? [.. In(table)] : null;
     }
 
-    private static bool IsLoopback(IPAddress address) =>
-        IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+    private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Plain(address));
 
     /// <summary>The peer is in 169.254.0.0/18, which the kernel writes with its bytes reversed.</summary>
     private static bool IsFromProxy(string line) =>
