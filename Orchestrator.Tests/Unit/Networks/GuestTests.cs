@@ -201,9 +201,12 @@ public sealed class GuestTests : IAsyncDisposable
         Assert.That(_network.Released, Is.Empty);
 
         engine.Names["late02"] = [];
-        _clock.Advance(AttachmentRepair.Grace);
-        await Eventually.True("a removal", () => !_network.Released.IsEmpty);
-        await _clock.UntilTimerAsync(AttachmentRepair.Recheck);
+        for (var elapsed = TimeSpan.Zero; elapsed < AttachmentRepair.Grace; elapsed += AttachmentRepair.Recheck)
+        {
+            Assert.That(_network.Released, Is.Empty);
+            _clock.Advance(AttachmentRepair.Recheck);
+            await _clock.UntilTimerAsync(AttachmentRepair.Recheck);
+        }
         Assert.That(_network.Released.Distinct(), Is.EqualTo(new[] { new TaskId("lost") }));
     }
 
