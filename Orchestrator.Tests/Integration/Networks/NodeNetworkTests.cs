@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.Tests.Support.Networks;
 
 namespace Orchestrator.Tests.Integration.Networks;
@@ -619,7 +620,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task An_interface_that_is_set_down_is_repaired([Values("sn0", "up0", "vx0")] string device)
+    public async Task An_interface_that_is_set_down_is_repaired([Values("sn0", "up0", "vx0")] string device, [Values] bool isSetUp)
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -629,12 +630,29 @@ public sealed class NodeNetworkTests
         await lab.StartAsync(2, "web", RouterLab.Network);
         await AssertAnswer(lab.ClientSpace, host.Address, 8080, "web.11 sees 192.0.2.10");
 
-        await lab.RunAsync(device == "sn0" ? host.Path : await lab.RouterOfAsync(host), "ip", "link", "set", device, "down");
+        await lab.RunAsync(device == "sn0" ? host.Path : await lab.RouterOfAsync(host), "sh", "-c",
+            $"printf 'link set {device} %s\\n' down {(isSetUp ? "up" : "")} | ip -batch -");
 
         foreach (var (client, address) in new[] { (lab.ClientSpace, host.Address), (lab.ClientSpace, host.Address6), (host.Space, "::1") })
             await Eventually.Get(
                 $"published on {address}", () => RouterLab.AskAsync(client, address, 8080),
                 answer => answer.StartsWith("web.11", StringComparison.Ordinal));
+    }
+
+    [Test]
+    public async Task The_periodic_check_notices_that_an_interface_of_the_router_was_down([Values("up0", "vx0")] string device)
+    {
+        await using var lab = await RouterLab.CreateAsync(hosts: 1);
+        lab.AddNetwork(1, RouterLab.Network);
+        lab.AddService("web", RouterLab.Network, Web);
+        await lab.StartAsync(1, "web", RouterLab.Network);
+        var host = lab.Hosts[0];
+        var router = new Router(new(TimeProvider.System), host.Settings, new("", await lab.RouterOfAsync(host)));
+        await host.StopAsync();
+        Assert.That(router.IsIntact());
+
+        await lab.RunAsync(router.Space, "sh", "-c", $"ip link set {device} down && ip link set {device} up");
+        Assert.That(router.IsIntact(), Is.False);
     }
 
     [Test]

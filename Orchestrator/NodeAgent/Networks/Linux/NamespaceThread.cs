@@ -78,12 +78,12 @@ internal static class NamespaceThread
 
     /// <summary>Reads a file of <c>/proc</c> whose content depends on the network namespace.</summary>
     /// <returns>empty if the file or the namespace is missing</returns>
-    internal static string ReadText(string space, string path)
+    internal static string ReadText(string space, string path, int maxLines = int.MaxValue)
     {
         var text = "";
         try
         {
-            Run(space, () => text = File.ReadAllText(path));
+            Run(space, () => text = string.Concat(File.ReadLines(path).Take(maxLines).Select(line => line + '\n')));
             return text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)

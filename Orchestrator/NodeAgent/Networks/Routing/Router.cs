@@ -15,6 +15,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace space)
 {
     private const string Mark = "swarmnet ";
+    private const string LinkNeighbor = "169.254.255.255";
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
     /// <summary>Writes only what differs: some settings do more than they say when they are written.</summary>
@@ -56,7 +57,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal string Space => space.Path;
 
     /// <summary>Checks, without starting a program, what can break without a notification on the host.</summary>
-    internal bool IsIntact() => ReadLinkNames().Contains("vx0")
+    internal bool IsIntact() => HasLinkNeighbor() && HasDefaultRoute()
         && NamespaceThread.ReadText(settings.HostSpace, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
 
     internal IEnumerable<string> ReadLinkNames() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/dev")
@@ -72,8 +73,11 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
                 + "host can manage networks");
         var devices = owner == settings.DataDirectory ? await InsideAsync(ct) : [];
         var (uplink, link) = (devices.GetValueOrDefault("up0"), devices.GetValueOrDefault("vx0"));
-        // A device that is down has lost its routes and neighbors, so it counts as incomplete.
-        return new(uplink is not null, uplink is { IsUp: true }, link is { IsUp: false } ? "" : link?.Alias);
+        // A device that was down has lost its routes and neighbors, so it counts as incomplete. A read of /proc can
+        // miss an entry, which alone must not replace the device.
+        var isIncomplete = link is not null && !HasLinkNeighbor()
+            && (await ReadAsync(["ip", "-4", "-j", "route", "show", "table", "all", "via", LinkNeighbor], ct)).IsEmpty;
+        return new(uplink is not null, uplink is { IsUp: true }, isIncomplete ? "" : link?.Alias);
     }
 
     /// <summary>Makes it anew, unless it stands; sets all that it needs in both cases.</summary>
@@ -118,8 +122,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         await programs.RunAsync(space.Path, Ip, $"""
             addr add {OverlayAddresses.Hop4(link.Self)}/{OverlayAddresses.HopPrefix} dev vx0
             link set vx0 up
-            neigh replace 169.254.255.255 lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
-            route replace default via 169.254.255.255 dev vx0 onlink table 100
+            neigh replace {LinkNeighbor} lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
+            route replace default via {LinkNeighbor} dev vx0 onlink table 100
 
             """ + (settings.HasIpv6 ? """
             neigh replace fe80::ffff lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
@@ -176,6 +180,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             await programs.RunAsync("", [.. space.Mounts, "ip", "netns", "del", space.Name], "", ct);
         }
     }
+
+    private bool HasLinkNeighbor() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/arp")
+        .Contains($"\n{LinkNeighbor} ", StringComparison.Ordinal);
+
+    /// <summary>The default route follows the header. The rest of the table grows with the number of tasks.</summary>
+    private bool HasDefaultRoute() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/route", maxLines: 2)
+        .Contains("\nup0\t00000000\t", StringComparison.Ordinal);
 
     /// <summary>A daemon whose data directory is gone does not come back.</summary>
     private bool IsOurs(string? owner) =>
