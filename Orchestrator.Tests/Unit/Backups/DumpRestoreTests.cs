@@ -3,6 +3,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Tests.Unit.Kubernetes;
 using Orchestrator.Tests.Unit.Volumes;
@@ -96,6 +97,32 @@ internal sealed class DumpRestoreTests
         var outcome = await cluster.RunAsync(command);
         Assert.That(outcome.Out, Is.EqualTo("a\n"), outcome.Error);
         Assert.That(outcome.Error, warns ? Does.Contain("volume data is being restored") : Does.Not.Contain("being restored"));
+    }
+
+    [TestCase("service rm db")]
+    [TestCase("stack rm -d shop")]
+    public async Task A_removal_is_refused_before_anything_is_removed(string command)
+    {
+        await using var cluster = await ManifestCluster.StartAsync();
+        var db = _rig.State.Service(_rig.Db)!;
+        IStoreObject[] rows =
+        [
+            _rig.State.Nodes["a"], _rig.State.All(StoredKinds.BackupRuns)[_run], _rig.Active.Single(),
+            db with { Spec = db.Spec with { Labels = db.Spec.Labels.Add("com.docker.stack.namespace", "shop") } },
+            _rig.State.Revision(_rig.Db, db.Revision)!, _rig.State.Task(_task)!,
+        ];
+        await cluster.Host.ApplyAsync([.. rows.Select(row => Change.Create(row.WithMeta(new())))]);
+
+        var outcome = await cluster.RunAsync(command);
+        Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((4, "")), outcome.Error);
+        Assert.That(outcome.Error, Does.Contain("volume data is being restored").And.Contain("volume backup --cancel data"));
+    }
+
+    [Test]
+    public void The_service_can_be_removed_after_the_restore()
+    {
+        _rig.Finish(_run);
+        Assert.That(() => ServiceRemoval.Of(_rig.State.In(""), "db"), Throws.Nothing);
     }
 
     [TestCase(ResticOperation.RestoreStream, true)]

@@ -1,6 +1,7 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 
@@ -9,10 +10,18 @@ namespace Orchestrator.Manager.Api.Services;
 internal static class ServiceRemoval
 {
     /// <param name="name">a name, an id or a prefix of an id</param>
-    /// <exception cref="ApiException">the service does not exist, or routes need it for authentication</exception>
+    /// <exception cref="ApiException">
+    /// the service does not exist, is restoring a dump, or authenticates the requests of routes
+    /// </exception>
     public static Change Of(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);
+        foreach (var task in state.TasksOf(service.Id).Values)
+            if (VolumeHolds.RestoredBy(state, task) is { } copy)
+                throw ApiException.Conflict(
+                    $"{VolumeHolds.TextOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
+                    + "wait, or cancel the restore with swarmnet volume backup --cancel "
+                    + EngineNames.Arguments(copy.Name), ErrorCodes.InUse);
         var users = new InUse(state).ServicesOf(service);
 
         // Every client removes a stack's services by their full ids, in alphabetical order.
