@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Probes;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.Tests.Unit.Tasks;
 
@@ -169,6 +170,15 @@ internal sealed class TaskProberTests
         await Eventually.True("the demotion", () => !rig.StatusOf(1)!.IsPrimary);
         Assert.That(rig.StatusOf(1)!.Serves, Is.True);
     }
+
+    [TestCase("ready.tcp=80", 1, 0, ExpectedResult = 200)]
+    [TestCase("ready.tcp=80", 20, 30, ExpectedResult = 100)]
+    [TestCase("ready.tcp=80", 30, 30, ExpectedResult = 3000)]
+    [TestCase("ready.cmd=check", 20, 30, ExpectedResult = 1000)]
+    public double A_starting_task_is_probed_more_often_while_requests_may_be_held(string option, int age, int hold) =>
+        TaskProber.QuickPauseOf(
+            ServiceOptions.Readiness.Read(With(option, "ready.interval=10s").ServiceLabels)!,
+            TimeSpan.FromSeconds(age), TimeSpan.FromSeconds(hold)).TotalMilliseconds;
 
     private static Assignment With(params string[] options) => Assignments.Of() with
     {

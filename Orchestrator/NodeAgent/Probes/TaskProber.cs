@@ -136,7 +136,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
                 return false;
             }
             var due = probe.Times.Interval - (agent.Now - countedAt);
-            var pause = QuickPauseOf(probe, subject, agent.Now);
+            var pause = QuickPauseOf(probe, agent.Now - subject.StartedAt, subject.Urgency);
             await LongWait.DelayAsync(due > TimeSpan.Zero ? Shorter(due, pause) : pause, agent.Clock, ct);
         }
     }
@@ -181,14 +181,15 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         ProbeOptions kind, TaskProbe probe, HealthCourse course, Subject subject, DateTimeOffset now)
     {
         var isAwaited = kind == ServiceOptions.Readiness ? !course.HasSucceeded : course.IsInStartPeriod(now);
-        return isAwaited && course.Successes == 0 ? QuickPauseOf(probe, subject, now) : probe.Times.Interval;
+        return isAwaited && course.Successes == 0
+            ? QuickPauseOf(probe, now - subject.StartedAt, subject.Urgency)
+            : probe.Times.Interval;
     }
 
-    private static TimeSpan QuickPauseOf(TaskProbe probe, Subject subject, DateTimeOffset now)
+    internal static TimeSpan QuickPauseOf(TaskProbe probe, TimeSpan age, TimeSpan urgency)
     {
         var isCommand = probe.Way is ProbeWay.Command or ProbeWay.Exec;
-        var age = now - subject.StartedAt;
-        if (age < subject.Urgency)
+        if (age < urgency)
             return Shorter(isCommand ? CommandPause : ActivationPause, probe.Times.Interval);
         var least = isCommand ? CommandPause : QuickPause;
         return Shorter(age / 10 < least ? least : age / 10, probe.Times.Interval);
