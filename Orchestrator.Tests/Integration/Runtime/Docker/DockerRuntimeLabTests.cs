@@ -256,6 +256,18 @@ public sealed class DockerRuntimeLabTests : DockerLab
         await HealthByEventsAsync(changes, id, ContainerHealth.Unhealthy);
     }
 
+    [TestCase("sleep 7777 | cat")]
+    [TestCase("trap : INT; sleep 7777; sleep 7777; true")]
+    [TestCase("sh -c 'sleep 7777; true' & wait")]
+    [TestCase("until sleep 7777; do :; done")]
+    public async Task A_command_that_times_out_leaves_no_child_to_PID_1(string script)
+    {
+        var id = await StartAsync(Next("exec sleep 1000")); // never reaps, so an orphan stays listed
+        Assert.That((await Engine.ExecuteAsync(id, ["/bin/sh", "-c", script], TimeSpan.FromSeconds(1), default)).ExitCode, Is.Null);
+        var parents = await Lab.DockerAsync(1, "exec", id, "ps", "-o", "ppid,args");
+        Assert.That(parents, Does.Contain("sleep 1000").And.Not.Contain("7777").And.Not.Match("(?m)^ *1 "));
+    }
+
     [Test]
     public async Task A_command_in_a_container_says_how_it_ended_and_does_not_stay_when_it_hangs()
     {

@@ -1,6 +1,5 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using Docker.DotNet;
+using Orchestrator.NodeAgent.Runtime.TaskAccess;
 using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
@@ -25,7 +24,9 @@ internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
         var seen = await client.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(id, token), ct);
         if (hasEnded && !seen.Running)
             return new CommandEnd((int?)seen.ExitCode, output.Text);
-        Kill(containerId, (int)seen.Pid);
+        // The engine ends no command, and those that hang would fill the container.
+        if (DockerTaskAccess.ProcessOf(containerId, (int)seen.Pid) is { } leader)
+            await new CommandProcess(leader).KillChildrenFirstAsync(time);
         return new CommandEnd(null, output.Text);
     }
 
@@ -52,26 +53,6 @@ internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
         catch (IOException e)
         {
             throw client.Lost(e);
-        }
-    }
-
-    /// <summary>
-    /// An engine ends no command by itself, and those that hang would fill the container. Its number of the process is
-    /// good here only if it names one of that container.
-    /// </summary>
-    private static void Kill(string containerId, int pid)
-    {
-        try
-        {
-            if (pid <= 0 || !File.ReadAllText($"/proc/{pid}/cgroup").Contains(containerId, StringComparison.Ordinal))
-                return;
-            using var process = Process.GetProcessById(pid);
-            process.Kill(entireProcessTree: true);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
-            or InvalidOperationException or Win32Exception or AggregateException)
-        {
-            // It has ended meanwhile, or this daemon may not.
         }
     }
 }

@@ -3,13 +3,14 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Runtime.TaskAccess;
 
-/// <summary>The process of a client's command, which leads its own session and process group.</summary>
+/// <summary>The process of a command in a task, which leads its own session and process group.</summary>
 internal sealed class CommandProcess(ProcEntry leader)
 {
     /// <summary>Each round kills the processes that were forked during the previous one.</summary>
     private const int MaxKillRounds = 10;
 
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReapLimit = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     public bool IsRunning => Lives(leader);
@@ -19,6 +20,30 @@ internal sealed class CommandProcess(ProcEntry leader)
     {
         if (IsRunning && LibC.kill(-leader.Pid, signal) < 0)
             _ = LibC.kill(leader.Pid, signal);
+    }
+
+    /// <summary>
+    /// Lets every parent reap its killed children, so that PID 1 inherits none (<see cref="ReapsAfterInterrupt"/>).
+    /// A script continues as after a failed command, which suits a probe but not a client's command.
+    /// </summary>
+    public async Task KillChildrenFirstAsync(TimeProvider time)
+    {
+        for (var start = time.GetTimestamp(); IsRunning && time.GetElapsedTime(start) < ReapLimit;)
+        {
+            var tree = ProcFiles.Descendants(leader.Pid).Append(leader).ToList();
+            foreach (var pid in tree.Select(process => process.Pid).Except(tree.Select(process => process.Parent)))
+                KillIfChildless(pid);
+            await Task.Delay(PollInterval, time);
+        }
+        if (IsRunning)
+            await EndAsync(time);
+
+        // A shell may have forked since the scan.
+        static void KillIfChildless(int pid)
+        {
+            if (ProcFiles.TryRead($"/proc/{pid}/task/{pid}/children").Length == 0)
+                _ = LibC.kill(pid, LibC.SIGKILL);
+        }
     }
 
     /// <summary>Sends SIGHUP to the session and its descendants, and SIGKILL after a grace period.</summary>
@@ -31,6 +56,10 @@ internal sealed class CommandProcess(ProcEntry leader)
             _ = LibC.kill(member.Pid, shells.Contains(member) ? LibC.SIGINT : LibC.SIGHUP);
             _ = LibC.kill(member.Pid, LibC.SIGCONT);
         }
+        // An interrupted shell also waits for a child that it forked after the scan.
+        foreach (var child in Members(members).ExceptBy(members.Select(one => one.Pid), one => one.Pid))
+            if (shells.Exists(shell => shell.Pid == child.Parent))
+                _ = LibC.kill(child.Pid, LibC.SIGHUP);
         for (var start = time.GetTimestamp(); members.Exists(Lives) && time.GetElapsedTime(start) < Grace;)
             await Task.Delay(PollInterval, time);
         for (var round = 0; round < MaxKillRounds && (members = Members(members)).Count > 0; round++)
