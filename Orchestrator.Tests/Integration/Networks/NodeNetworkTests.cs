@@ -736,6 +736,26 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    public async Task A_daemon_that_restarted_without_managers_repairs_from_the_saved_view([Values] bool flushesRules)
+    {
+        await using var lab = await RouterLab.CreateAsync(hosts: 2);
+        lab.AddNetwork(1, RouterLab.Network);
+        lab.AddService("web", RouterLab.Network, Web);
+        await lab.StartAsync(2, "web", RouterLab.Network);
+        var host = lab.Hosts[0];
+        await Eventually.True("a saved view", () => new ViewFile(host.Settings).Load() is { Tasks.Count: > 0 });
+        await RouterLab.RestartAsync(host, settings => settings with { Look = TimeSpan.FromSeconds(1) });
+
+        if (flushesRules)
+            await lab.RunAsync(host.Path, "nft", "flush", "ruleset");
+        else
+            await lab.RunAsync(await lab.RouterOfAsync(host), "ip", "link", "set", "vx0", "down");
+        await Eventually.Get(
+            "published again", () => RouterLab.AskAsync(lab.ClientSpace, host.Address, 8080),
+            answer => answer == "web.11 sees 192.0.2.10");
+    }
+
+    [Test]
     public async Task A_host_finds_out_what_is_in_the_way_of_its_tasks()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 3);

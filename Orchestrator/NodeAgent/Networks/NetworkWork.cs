@@ -307,6 +307,8 @@ internal sealed partial class NetworkWork : IDisposable
         }
         if (!seen.Stands)
             RouterMade(_logger, _router.Space);
+        else if (!seen.IsUp || string.IsNullOrEmpty(seen.Link))
+            RouterRepaired(_logger);
         (_link, _deviceMtu) = (link, mtu);
     }
 
@@ -537,6 +539,9 @@ internal sealed partial class NetworkWork : IDisposable
 
     [LoggerMessage(LogLevel.Information, "Networks are routed in namespace {Space}")]
     private static partial void RouterMade(ILogger logger, string space);
+
+    [LoggerMessage(LogLevel.Warning, "Restored an interface of the router, which was down or missing")]
+    private static partial void RouterRepaired(ILogger logger);
 
     [LoggerMessage(LogLevel.Warning, "Restored the rules for published ports, which were removed externally")]
     private static partial void RulesPutBack(ILogger logger);

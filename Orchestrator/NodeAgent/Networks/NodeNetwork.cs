@@ -4,6 +4,7 @@ using Orchestrator.Core.Logging;
 using Orchestrator.Core.Primitives.Firewalls;
 using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.Firewall;
 using Orchestrator.NodeAgent.Networks.Linux;
 using Orchestrator.NodeAgent.Networks.Routing;
 
@@ -329,6 +330,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 var look = _time.GetElapsedTime(lookedAt) >= _settings.Look;
                 if (look)
                     lookedAt = _time.GetTimestamp();
+                if (look && problem.Length == 0)
+                    await UseSavedViewAsync(repairs: true, ct);
                 await StepAsync(problem, look, ct);
                 failures = 0;
             }
@@ -441,13 +444,26 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             Describe(before => before with { PublicKey = key });
-        if (_saved.Load() is not { } view
-            || File.Exists((await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct)).Path))
+        await UseSavedViewAsync(repairs: false, ct);
+    }
+
+    /// <param name="repairs">also if the router exists, but it or the host's rules are broken</param>
+    private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
+    {
+        if (Volatile.Read(ref _wishes).View.Self != 0 || _saved.Load() is not { } view)
+            return;
+        var space = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
+        if (File.Exists(space.Path) && (!repairs || await IsIntactAsync(space, ct)))
             return;
         lock (_gate)
             if (_wishes.View.Self == 0)
                 _wishes = _wishes with { View = view with { Number = 0 } };
     }
+
+    private async Task<bool> IsIntactAsync(RouterNamespace space, CancellationToken ct) =>
+        new Router(_programs, _settings, space).IsIntact()
+        && (await _programs.RunAsync(_settings.HostSpace, ["nft", "list", "tables"], "", ct))
+            .Split('\n').Contains($"table {HostRules.Table}");
 
     /// <summary>Makes what is wished at this moment, and tells who waits for it.</summary>
     private async Task StepAsync(string problem, bool look, CancellationToken ct)
