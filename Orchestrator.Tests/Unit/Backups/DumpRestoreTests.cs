@@ -119,6 +119,31 @@ internal sealed class DumpRestoreTests
     }
 
     [Test]
+    public async Task Cancelling_waits_for_the_restore_and_prints_its_warning()
+    {
+        await using var cluster = await ManifestCluster.StartAsync();
+        await cluster.Host.ApplyAsync(Change.Create(_rig.State.All(StoredKinds.BackupRuns)[_run].WithMeta(new())));
+        var command = cluster.RunAsync("volume backup --cancel data");
+        await Eventually.True("the cancellation", () => Run().Error.Length > 0);
+        await cluster.Host.ApplyAsync(Change.Update(Run() with { Phase = BackupPhase.Failed, Warning = "partial data" }));
+
+        var outcome = await command;
+        Assert.That((outcome.ExitCode, outcome.Out, outcome.Error), Is.EqualTo((0, "data\n", "Warning: partial data.\n")));
+
+        BackupRun Run() => cluster.State.All(StoredKinds.BackupRuns)[_run];
+    }
+
+    [TestCase("", 4)]
+    [TestCase("the policy was removed", 0)]
+    public async Task A_run_needs_its_secret_until_it_is_cancelled(string error, int exitCode)
+    {
+        await using var cluster = await ManifestCluster.StartAsync();
+        await cluster.OkAsync("secret create restic -", "password");
+        await cluster.Host.ApplyAsync(Change.Create(_rig.State.All(StoredKinds.BackupRuns)[_run] with { Meta = new(), Error = error }));
+        Assert.That((await cluster.RunAsync("secret rm restic")).ExitCode, Is.EqualTo(exitCode));
+    }
+
+    [Test]
     public void The_service_can_be_removed_after_the_restore()
     {
         _rig.Finish(_run);

@@ -69,7 +69,8 @@ internal sealed class InUse(StateSnapshot state)
 
     /// <summary>The unfinished backup or restore that opens its repository with this secret.</summary>
     public BackupRun? BackupRunOf(TaskFile file) => state.All(StoredKinds.BackupRuns).Values
-        .FirstOrDefault(run => !run.IsOver && IsNamed(file, run.Namespace, run.Settings.Repository.Secrets()));
+        .Where(run => run is { IsOver: false, Error.Length: 0 }) // after an error, no further step starts
+        .FirstOrDefault(run => IsNamed(file, run.Namespace, run.Settings.Repository.Secrets()));
 
     /// <summary>The domains whose DNS provider gets its credentials from this secret.</summary>
     public IEnumerable<DnsDomain> DnsDomainsOf(TaskFile file) => state.All(StoredKinds.Acme).Values

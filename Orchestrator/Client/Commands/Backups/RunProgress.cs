@@ -9,6 +9,7 @@ internal static class RunProgress
     private const int BarWidth = 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan CancelLimit = TimeSpan.FromSeconds(30);
 
     public static async Task<int> FollowAsync(
         Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
@@ -38,7 +39,7 @@ internal static class RunProgress
             run.Error.Write(erase);
             if (runs.Count < open.Count)
                 throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
-            foreach (var ended in runs.Where(one => one.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed))
+            foreach (var ended in runs.Where(HasEnded))
                 if (open.Remove(ended.Id) && !Report(run, ended))
                     code = ExitCode.Failed;
             if (runs.Where(one => open.Contains(one.Id)).MinBy(one => one.Waiting is not null) is not { } current)
@@ -52,6 +53,27 @@ internal static class RunProgress
         }, ct);
         return code;
     }
+
+    /// <summary>Waits for cancelled restores, whose warnings say whether they left partial data.</summary>
+    public static async Task CancelAsync(Invocation run, string volume, CancellationToken ct)
+    {
+        var open = (await run.Api.ListBackupRunsAsync(volume, ct))
+            .Where(one => one.Operation == "restore" && !HasEnded(one)).Select(one => one.Id).ToHashSet();
+        await run.Api.CancelBackupRunsAsync(volume, ct);
+        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine) { Limit = CancelLimit };
+        if (open.Count > 0 && !await poller.UntilAsync(ReportEndedAsync, ct))
+            run.Error.WriteLine("Warning: the end of the restore is not confirmed. A dump may be partly restored.");
+
+        async Task<bool> ReportEndedAsync()
+        {
+            foreach (var ended in (await run.Api.ListBackupRunsAsync(volume, ct)).Where(HasEnded))
+                if (open.Remove(ended.Id) && ended.Warning is { } warning)
+                    run.Error.WriteLine($"Warning: {warning}.");
+            return open.Count == 0;
+        }
+    }
+
+    private static bool HasEnded(BackupRunDto run) => run.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
 
     /// <returns>whether it succeeded</returns>
     private static bool Report(Invocation run, BackupRunDto ended)

@@ -76,7 +76,7 @@ internal static class VolumeBackupCommand
                 await run.Api.RemoveBackupPolicyAsync(volume, ct);
                 break;
             case ["--cancel"]:
-                await run.Api.CancelBackupRunsAsync(volume, ct);
+                await RunProgress.CancelAsync(run, volume, ct);
                 break;
             default:
                 await SetPolicyAsync(run, volume, ct);
