@@ -48,6 +48,7 @@ internal static class SpecWarnings
                 warnings.Add($"container {member.Name}: the stop grace period has no effect; all containers stop "
                     + "within that of the main container");
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
+        warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
         warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
         warnings.AddRange(ActivationSupport.Warnings(spec, state));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
