@@ -1,3 +1,5 @@
+using Orchestrator.Client.CommandLine;
+
 namespace Orchestrator.Tests.Integration.Harness;
 
 /// <summary>Which client a test drives the daemon with.</summary>
@@ -16,6 +18,18 @@ internal static class Clients
     /// <summary>init, join, join-token and leave: below <c>swarm</c> for docker, at the top for swarmnet.</summary>
     public static Task<ProgramResult> SwarmAsync(this DaemonProcess daemon, ClientKind client, params string[] arguments) =>
         client == ClientKind.Docker ? daemon.DockerAsync(["swarm", .. arguments]) : daemon.SwarmnetAsync(arguments);
+
+    /// <summary>The released version gives a manager 5 s to answer: on a busy machine its user tries again.</summary>
+    public static async Task<ProgramResult> JoinWithRetriesAsync(this DaemonProcess host, string token, string address)
+    {
+        const int mostAttempts = 6;
+        ProgramResult result;
+        var attempts = 0;
+        do
+            result = await host.SwarmnetAsync("join", "--token", token, address);
+        while (result.ExitCode == ExitCode.Unreachable && ++attempts < mostAttempts);
+        return result;
+    }
 
     /// <summary>Ignores the test where the stock client is not installed.</summary>
     public static void Require(ClientKind client)

@@ -46,7 +46,7 @@ internal sealed class LabCluster : IAsyncDisposable
                 cluster._daemons.Add(await DaemonProcess.StartAsync(
                     setup with { Program = program, MoreArguments = [.. setup.MoreArguments, .. arguments ?? []] }));
             }
-            await cluster.AssembleAsync();
+            await cluster.AssembleAsync(isReleased: program is not null);
             return cluster;
         }
         catch
@@ -107,13 +107,17 @@ internal sealed class LabCluster : IAsyncDisposable
     private async Task<JsonNode> NodeAsync(int host) => (await Api.ReadAsync("/nodes")).AsArray()
         .Single(node => (string?)node!["Description"]!["Hostname"] == $"host{host}")!;
 
-    private async Task AssembleAsync()
+    private async Task AssembleAsync(bool isReleased)
     {
         // Nobody is taken for lost because this machine is busy.
         (await Manager.SwarmAsync(Client, "init", "--advertise-addr", Lab.Address(1), "--dispatcher-heartbeat", "5s")).Succeeded();
         var token = (await Manager.SwarmAsync(Client, "join-token", "-q", "worker")).Succeeded();
+        var address = $"{Lab.Address(1)}:2377";
         foreach (var worker in _daemons.Skip(1))
-            (await worker.SwarmAsync(Client, "join", "--token", token, $"{Lab.Address(1)}:2377")).Succeeded();
+        {
+            var join = isReleased ? worker.JoinWithRetriesAsync(token, address) : worker.SwarmAsync(Client, "join", "--token", token, address);
+            (await join).Succeeded();
+        }
         for (var host = 1; host <= Hosts; host++)
         {
             await WaitNodeAsync(host, "ready");

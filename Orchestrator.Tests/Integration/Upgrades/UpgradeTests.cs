@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Client.CommandLine;
 using Orchestrator.Tests.Integration.Chaos;
 using Orchestrator.Tests.Support.Upgrades;
 
@@ -76,10 +75,10 @@ internal sealed class UpgradeTests(string release)
         var address = await manager.InitAsync(spec: SlowHeartbeats());
         var tokens = (await manager.Api.ReadAsync("/swarm"))["JoinTokens"]!;
         await using var old = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "old1", Program = _released });
-        var refused = await TryJoinAsync(old, (string)tokens["Manager"]!, address);
+        var refused = await old.JoinWithRetriesAsync((string)tokens["Manager"]!, address);
         Assert.That(refused.ExitCode, Is.Not.Zero);
         Assert.That(refused.Errors, Does.Contain("install the leader's version ("), refused.ToString());
-        (await TryJoinAsync(old, (string)tokens["Worker"]!, address)).Succeeded();
+        (await old.JoinWithRetriesAsync((string)tokens["Worker"]!, address)).Succeeded();
         // A join returns before the node has its session.
         await Eventually.Get("two ready nodes", () => manager.Api.ReadAsync("/nodes"),
             nodes => nodes.AsArray().Count(node => (string?)node!["Status"]!["State"] == "ready") == 2);
@@ -137,26 +136,14 @@ internal sealed class UpgradeTests(string release)
         var address = await _managers[0].InitAsync(spec: SlowHeartbeats());
         var tokens = (await _managers[0].Api.ReadAsync("/swarm"))["JoinTokens"]!;
         foreach (var manager in _managers.Skip(1))
-            (await TryJoinAsync(manager, (string)tokens["Manager"]!, address)).Succeeded();
-        foreach (var joined in await Task.WhenAll(_workers.Select(worker => TryJoinAsync(worker, (string)tokens["Worker"]!, address))))
+            (await manager.JoinWithRetriesAsync((string)tokens["Manager"]!, address)).Succeeded();
+        foreach (var joined in await Task.WhenAll(_workers.Select(worker => worker.JoinWithRetriesAsync((string)tokens["Worker"]!, address))))
             joined.Succeeded();
         foreach (var manager in _managers)
         {
             await manager.WaitReachableAsync(managers);
             _nodes.Add((string)(await manager.Api.ReadAsync("/info"))["Swarm"]!["NodeID"]!);
         }
-    }
-
-    /// <summary>The released version gives a manager 5 s to answer: on a busy machine its user tries again.</summary>
-    private static async Task<ProgramResult> TryJoinAsync(DaemonProcess host, string token, string address)
-    {
-        const int mostAttempts = 6;
-        ProgramResult result;
-        var attempts = 0;
-        do
-            result = await host.SwarmnetAsync("join", "--token", token, address);
-        while (result.ExitCode == ExitCode.Unreachable && ++attempts < mostAttempts);
-        return result;
     }
 
     /// <summary>As a package's upgrade does it, or after a crash.</summary>
