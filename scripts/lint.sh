@@ -64,14 +64,18 @@ check_workflows() {
 }
 
 check_csharp() {
-  local status=0 log=$output/csharp.txt
+  local status=0 log=$output/csharp.txt server=swarmnet-lint-$$ sdk
+  sdk=$(dotnet msbuild Directory.Build.props -getProperty:MSBuildToolsPath) || return
   # Findings stay warnings, so that one in the product does not hide those in the tests. An incremental build would not
   # repeat them. The separate output and compiler let this run beside tests; IDE0005 needs the documentation file.
+  # One compiler server for all projects compiles the analyzers only once.
   # With a nursery of 256 MB (hexadecimal), the compiler spends less time collecting.
   DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 \
     dotnet build orchestrator.sln -c Release -v q --artifacts-path $output/dotnet --no-incremental \
-    --disable-build-servers -p:RunAnalyzers=true -p:GenerateDocumentationFile=true -p:TreatWarningsAsErrors=false \
+    -nodeReuse:false -p:UseSharedCompilation=true -p:SharedCompilationId=$server \
+    -p:RunAnalyzers=true -p:GenerateDocumentationFile=true -p:TreatWarningsAsErrors=false \
     >$log 2>&1 || { status=1; tail -n 5 $log; }
+  dotnet "$sdk/Roslyn/bincore/VBCSCompiler.dll" -shutdown -pipename:$server
   grep -E ': (warning|error) ' $log | sed "s|^$PWD/||; s| \[/.*||" | sort -u && status=1
   return $status
 }

@@ -174,7 +174,8 @@ run_all() {
   use_native_build
   wait "${busy[@]}"
   # CPU-bound work has ended before clusters of real daemons start, whose timeouts it would overrun.
-  run_lanes cluster "$concurrent&TestCategory!=Component" 4
+  # As in the smoke lane, the JIT's optimization would not pay off for the released versions and the test hosts.
+  DOTNET_TC_CallCountingDelayMs=FFFF run_lanes cluster "$concurrent&TestCategory!=Component" 4
   run_integration quiet 'TestCategory!=Long&TestCategory=Quiet'
 }
 
