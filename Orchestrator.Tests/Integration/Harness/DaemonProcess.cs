@@ -180,7 +180,20 @@ internal sealed class DaemonProcess : IAsyncDisposable
         if (TestContext.CurrentContext.Result.Outcome.Status == NUnit.Framework.Interfaces.TestStatus.Failed)
             TestContext.Out.WriteLine($"--- log of {_setup.Hostname ?? DataDirectory}\n{ReadLog()}");
         await EndTasksAsync();
-        _root.Delete(recursive: true);
+        DeleteRoot(retries: 3);
+    }
+
+    /// <summary>The network helper outlives the daemon, and recreates a folder if it is starting the proxy.</summary>
+    private void DeleteRoot(int retries)
+    {
+        try
+        {
+            _root.Delete(recursive: true);
+        }
+        catch (IOException) when (retries > 0)
+        {
+            DeleteRoot(retries - 1);
+        }
     }
 
     private async Task<bool> PingAsync()
