@@ -10,15 +10,17 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-releases=(e38a8a5 869349d)
-[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(34b414c) # only long tests run the first release
+releases=(a9e4400 e38a8a5)
+[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(869349d 34b414c) # only long tests and benchmarks run these
 for commit in "${releases[@]}"; do
   if [[ ! -x $cache/$commit ]]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }
     echo "building the released version $commit"
     git archive --prefix "$commit/" "$commit" | tar x -C "$work"
+    project=$work/$commit/Orchestrator
+    [[ ! -d $project/Executable ]] || project+=/Executable # since version 0.4
     # Neither compiled ahead of time nor trimmed: that would take longer than the tests that run it.
-    dotnet publish "$work/$commit/Orchestrator" -c Release -r linux-x64 -o "$work/$commit/out" -v q \
+    dotnet publish "$project" -c Release -r linux-x64 -o "$work/$commit/out" -v q \
       -p:RunAnalyzers=false -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=false \
       -p:PublishReadyToRunComposite=false
     # The rename keeps a partial copy from other clones.

@@ -14,6 +14,9 @@ internal static class ReleasedVersion
     /// <summary>Version 0.3: it has namespaces, domains, pods and volume backups, and reads format 16.</summary>
     public const string Third = "869349d";
 
+    /// <summary>Version 0.4: it has stack histories, project uploads and role probes, and reads format 17.</summary>
+    public const string Fourth = "a9e4400";
+
     /// <summary>Ignores the test where the binary cannot be had.</summary>
     public static string Require(string commit)
     {
