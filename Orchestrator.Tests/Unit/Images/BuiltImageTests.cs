@@ -112,13 +112,64 @@ public sealed class BuiltImageTests
             (string?)Expect(200, await _host.GetAsync($"/ns/{space}/distribution/{tag}/json")).Json["Descriptor"]!["digest"];
     }
 
+    [Test]
+    public async Task A_generated_tag_means_the_build_of_the_namespace([Values("", "--no-resolve-image ")] string flag)
+    {
+        await PushAsync("shop_web:latest", 1); // before the upgrade
+        await PushAsync("swarmnet-ns_red_shop_web:latest", 2);
+        await PushAsync("swarmnet-ns_blue_shop_web:latest", 3);
+        Assert.That(await RunJobAsync("red", flag + "shop_web"), Is.EqualTo(Pinned("swarmnet-ns_red_shop_web:latest", 2)));
+        Assert.That(await RunJobAsync("blue", flag + "shop_web:latest"), Is.EqualTo(Pinned("swarmnet-ns_blue_shop_web:latest", 3)));
+        Assert.That(await RunJobAsync("default", flag + "shop_web:latest"), Is.EqualTo(Pinned("shop_web:latest", 1)));
+    }
+
+    [TestCase(false, "shop_web:latest", 2)]
+    [TestCase(true, "swarmnet-ns_red_shop_web:latest", 1)]
+    public async Task A_later_push_takes_a_generated_tag_unless_another_namespace_built_it(bool isBuild, string tag, byte version)
+    {
+        await PushAsync("swarmnet-ns_red_shop_web:latest", 1);
+        await PushAsync("shop_web:latest", 2);
+        if (isBuild)
+            await DeployAsync("default", "shop_web:latest");
+        Assert.That(await RunJobAsync("red", "shop_web:latest"), Is.EqualTo(Pinned(tag, version)));
+    }
+
+    [TestCase("nginx:latest")]
+    [TestCase("shop_web:2")]
+    public async Task Other_tags_keep_their_meaning_beside_a_build(string tag)
+    {
+        await PushAsync($"swarmnet-ns_red_{tag}", 1);
+        Assert.That(await RunJobAsync("red", $"--no-resolve-image {tag}"), Is.EqualTo(tag));
+    }
+
+    [Test]
+    public async Task A_build_gets_host_access_by_its_plain_tag_only_after_a_trusted_deployment()
+    {
+        const string own = "swarmnet-ns_red_shop_web:latest";
+        await PushAsync(own, 1);
+        var user = await _host.CreateUserAsync("ann", "deployer:red");
+        Assert.That((await user.RunLineAsync($"-n red service create -d --name theirs {own}")).ExitCode, Is.Zero);
+        Assert.That(await RunJobAsync("red", "--cap-add SYS_ADMIN shop_web"), Does.Contain($"specify it as {own}"));
+        await DeployAsync("red", own);
+        Assert.That(await RunJobAsync("red", "--cap-add SYS_ADMIN shop_web"), Is.EqualTo(Pinned(own, 1)));
+    }
+
+    private static string Pinned(string tag, byte version) => $"{tag}@{PushedReference.DigestOf([version])}";
+
+    /// <returns>the stored image, or the error</returns>
+    private async Task<string> RunJobAsync(string space, string arguments)
+    {
+        var outcome = await _host.RunLineAsync($"-n {space} service create -d --name once {arguments}");
+        return _host.State.In(Namespaces.ToStored(space)).ServiceNamed("once")?.Spec.Template.Container.Image ?? outcome.Error;
+    }
+
     private async Task DeployAsync(string space, string image) => Expect(201, await _host.PostAsync(
         $"/ns/{space}/services/create",
         $$"""{"Name":"shop_web","Labels":{"com.docker.stack.namespace":"shop"},"TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} } }"""));
 
     private Task PushAsync(string tag, byte version)
     {
-        var reference = $"{tag}@{PushedReference.DigestOf([version])}";
+        var reference = Pinned(tag, version);
         var (key, value) = new PushedImage(reference, version, 1, new Platform())
         {
             Signature = TagSignature.Sign(_host.State.Cluster, reference, version),

@@ -20,6 +20,7 @@ public sealed class NamespaceScopeTests
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
         ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",
+        ["Images/GeneratedTags.cs"] = "checks whether another namespace built a shared tag, and names none",
         ["Images/ClusterImageEndpoints.cs"] = "lists all images only for a cluster-wide caller",
         ["Logs/LogEndpoints.cs"] = "names the tasks of a scoped lookup",
         ["Logs/ServiceLog.cs"] = "follows the services of a scoped lookup",

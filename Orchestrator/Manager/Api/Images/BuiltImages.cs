@@ -2,7 +2,6 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 
@@ -48,31 +47,8 @@ internal static class BuiltImages
             + $"swarmnet image push {tag}");
     }
 
-    /// <summary>
-    /// Resolves a pushed tag for the state's namespace. Clients before 0.4 generate the tag <c>SERVICE:latest</c> in
-    /// every namespace, so a service keeps its version if the latest is the build of a namesake in another namespace.
-    /// </summary>
-    /// <returns>null if the name was not pushed</returns>
-    public static RegistryImage? Find(StateSnapshot state, ImageName name)
-    {
-        var latest = ImageCatalog.Find(state, name);
-        if (latest is null || name.Digest.Length > 0 || state.Scope is null)
-            return latest;
-        var tag = PushedReference.TagOf(name);
-        var own = state.Services.Values.Where(service => IsGenerated(service.Spec))
-            .SelectMany(service => Uses(service.Spec, tag)).FirstOrDefault(used => PushedReference.IsPushed(used.Text));
-        if (own is null || HasDeployed(state) || !HasDeployed(state.Unscoped))
-            return latest;
-        return ImageCatalog.Find(state, own) ?? latest with { Digest = own.Digest };
-
-        bool IsGenerated(ServiceSpec spec) => spec.Labels.ContainsKey(StackLabels.Namespace)
-            && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
-
-        bool HasDeployed(StateSnapshot view) => view.Revisions.Values.Any(revision =>
-            IsGenerated(revision.Spec) && Uses(revision.Spec, tag).Any(used => used.Digest == latest.Digest));
-    }
-
-    private static IEnumerable<ImageName> Uses(ServiceSpec spec, string tag)
+    /// <summary>The images of the spec that have this tag, pinned or not.</summary>
+    public static IEnumerable<ImageName> Uses(ServiceSpec spec, string tag)
     {
         foreach (var image in spec.Template.AllImages())
             if (ImageName.TryParse(image, out var name) && (name.Tag.Length > 0 || name.Digest.Length == 0)

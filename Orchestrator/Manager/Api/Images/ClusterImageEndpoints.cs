@@ -132,7 +132,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         if (!ImageName.TryParse(http.Argument("image"), out var name) || name.Digest.Length > 0)
             throw ApiException.Bad($"'{http.Argument("image")}' is not a valid image name: expected NAME[:TAG]");
-        var tag = PushedReference.TagOf(name);
+        var tag = PushedReference.TagOf(GeneratedTags.OwnBuildFor(manager.State, name) ?? name);
         var nodes = ImageCatalog.Copies(manager.State).Where(IsTagged).Select(copy => copy.Node)
             .DistinctBy(node => node.Id).ToList();
         if (nodes.Count == 0)

@@ -35,7 +35,7 @@ internal sealed class ImageEndpoints(ApiContext context)
             throw ApiException.Bad(
                 $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
         ImagePolicy.Require(state, Caller.Of(http).Namespace, image.Text);
-        var found = BuiltImages.Find(state, image) ?? await AskAsync(() =>
+        var found = GeneratedTags.Find(state, image) ?? await AskAsync(() =>
             context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
         await Respond.JsonAsync(http, new DistributionDto
         {

@@ -48,7 +48,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             || !ImageName.TryParse(text, out var present))
             throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is not a registry image");
         if (named.Length > 0)
-            return Named(present, tag, named);
+            return Named(spec.Namespace, present, tag, named);
         if (tag.Length > 0)
             return ImageName.TryParse($"{present.Name}:{tag}", out var tagged) && tagged.Digest.Length == 0
                 ? tagged
@@ -58,12 +58,14 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             : present.WithoutDigest;
     }
 
-    private static ImageName Named(ImageName present, string tag, string named)
+    private static ImageName Named(string space, ImageName present, string tag, string named)
     {
         if (tag.Length > 0)
             throw ApiException.Bad("tag and image are mutually exclusive");
         if (!ImageName.TryParse(named, out var other))
             throw ApiException.Bad($"image: '{named}' is not a valid image name");
+        if (GeneratedTags.PrivateNameOf(space, other) is { } own && own.Path == present.Path)
+            other = own;
         return other.Registry == present.Registry && other.Path == present.Path ? other : throw ApiException.Bad(
             $"image: '{named}' is not in {present.Name}, the only repository that this webhook accepts");
     }
@@ -74,7 +76,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private async Task<Resolved> ResolveAsync(
         Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
     {
-        var pushed = BuiltImages.Find(manager.State, wanted);
+        var pushed = GeneratedTags.Find(manager.State, wanted);
         // Images that somebody brings to the nodes have no digest of a registry by which they are found.
         var nodesHaveIt = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
         if (nodesHaveIt && !mayStayOpen)

@@ -11,6 +11,7 @@ using Orchestrator.Control.Usage;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
@@ -54,7 +55,7 @@ internal static class ServiceWrites
             Namespace = manager.Namespace, HasAutomaticOrder = manager.State.Level >= Formats.DataSafety,
         };
         SpecValidator.Check(spec);
-        spec = ImageCatalog.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);
+        spec = GeneratedTags.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);
         RequireLevel(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
@@ -264,7 +265,7 @@ internal static class ServiceWrites
             throw ApiException.NotImplemented("renaming services is not supported");
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
-        spec = ImageCatalog.Pin(state, spec, old.Spec);
+        spec = GeneratedTags.Pin(state, spec, old.Spec);
         spec = DefaultOrder.Inherit(JobSchedule.WithMeaning(spec, old.Spec), old.Spec);
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }

@@ -2,12 +2,12 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
-using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Plugins.Reviews;
@@ -63,6 +63,6 @@ internal static class ReviewEndpoint
         };
         Texts.Plain("Name", spec.Name);
         return SpecReview.OfService(
-            state, old?.Spec, AutoscaledReplicas.ToStore(state, old, ImageCatalog.Pin(state, spec, old?.Spec)));
+            state, old?.Spec, AutoscaledReplicas.ToStore(state, old, GeneratedTags.Pin(state, spec, old?.Spec)));
     }
 }

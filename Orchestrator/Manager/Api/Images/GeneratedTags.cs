@@ -1,0 +1,116 @@
+using Orchestrator.Control.Access;
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Images;
+
+/// <summary>
+/// Resolves the tags <c>STACK_SERVICE:latest</c> within a namespace. Version 0.3 pushed a stack's builds under these
+/// tags for the whole cluster. Later versions push them as <see cref="PrivateImages"/>, but scripts still use the plain
+/// tags. Pure.
+/// </summary>
+internal static class GeneratedTags
+{
+    /// <summary>Resolves any pushed tag for the state's namespace.</summary>
+    /// <returns>null if the name was not pushed</returns>
+    public static RegistryImage? Find(StateSnapshot state, ImageName name)
+    {
+        if (OwnBuildFor(state, name) is { } build)
+            return ImageCatalog.Find(state, build);
+        var latest = ImageCatalog.Find(state, name);
+        if (latest is null || name.Digest.Length > 0 || state.Scope is null)
+            return latest;
+        // A service that a client of version 0.3 built keeps its version when a namesake is built elsewhere.
+        var tag = PushedReference.TagOf(name);
+        var running = state.Services.Values.Where(service => IsGenerated(service.Spec, tag))
+            .SelectMany(service => BuiltImages.Uses(service.Spec, tag))
+            .FirstOrDefault(used => PushedReference.IsPushed(used.Text));
+        if (running is null || !IsBuildOfOtherNamespace(state, tag, latest.Digest))
+            return latest;
+        return ImageCatalog.Find(state, running) ?? latest with { Digest = running.Digest };
+    }
+
+    /// <summary>Gives the namespace's builds their private names, and pins all pushed tags.</summary>
+    /// <param name="state">as the service's namespace sees it</param>
+    /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
+    /// <exception cref="ApiException">a build would silently get access that its author lacks</exception>
+    public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
+    {
+        var builds = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var image in spec.Template.AllImages())
+        {
+            if (!ImageName.TryParse(image, out var name) || OwnBuildFor(state, name) is not { } build
+                || stored?.Template.AllImages().Contains(image) == true)
+                continue;
+            if (HasHostOrApiAccess(state, spec) && !IsFromTrustedAuthor(state, build))
+                throw ApiException.Conflict($"image {name.WithoutDigest.Text} is a build of this namespace, which "
+                    + "no user with host permissions has deployed. To give it this service's access, specify it as "
+                    + build.WithoutDigest.Text);
+            builds[image] = build.Text;
+        }
+        if (builds.Count > 0)
+            spec = spec with
+            {
+                Template = spec.Template.MapContainers(
+                    container => container with { Image = builds.GetValueOrDefault(container.Image, container.Image) }),
+            };
+        return ImageCatalog.Pin(state, spec, stored);
+    }
+
+    /// <summary>The namespace's build, unless somebody has pushed the plain tag for this namespace since.</summary>
+    /// <returns>the private name with its digest; null if the name does not mean such a build</returns>
+    public static ImageName? OwnBuildFor(StateSnapshot state, ImageName name)
+    {
+        if (state.Scope is not { } space || PrivateNameOf(space, name) is not { } own
+            || ImageCatalog.Resolve(state, own) is not { } build)
+            return null;
+        var shared = ImageCatalog.Resolve(state, name);
+        if (shared is null)
+            return build.Name;
+        if (name.Digest.Length > 0)
+            return null;
+        var isCurrent = build.Image.TaggedAt > shared.Image.TaggedAt
+            || IsBuildOfOtherNamespace(state, shared.Tag, shared.Name.Digest);
+        return isCurrent ? build.Name : null;
+    }
+
+    /// <summary>No registry image is hidden: Docker Hub's official names have no underscore.</summary>
+    /// <param name="space">the stored name</param>
+    /// <returns>null if the name does not have the form of a generated tag</returns>
+    public static ImageName? PrivateNameOf(string space, ImageName name)
+    {
+        if (!name.Name.Contains('_', StringComparison.Ordinal) || name.Tag is not ("" or "latest"))
+            return null;
+        var tag = PushedReference.TagOf(name);
+        if (tag.Contains('/', StringComparison.Ordinal) || PrivateImages.OwnerOf(tag) is not null)
+            return null;
+        var digest = name.Digest.Length > 0 ? $"@{name.Digest}" : "";
+        return ImageName.TryParse(PrivateImages.NameOf(Namespaces.FromStored(space), tag) + digest, out var own)
+            ? own
+            : null;
+    }
+
+    private static bool IsGenerated(ServiceSpec spec, string tag) => spec.Labels.ContainsKey(StackLabels.Namespace)
+        && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsBuildOfOtherNamespace(StateSnapshot state, string tag, string digest)
+    {
+        return !HasDeployed(state) && HasDeployed(state.Unscoped);
+
+        bool HasDeployed(StateSnapshot view) => view.Revisions.Values.Any(revision => IsGenerated(revision.Spec, tag)
+            && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
+    }
+
+    /// <summary>A service also has the access of those whose network or volumes it shares.</summary>
+    private static bool HasHostOrApiAccess(StateSnapshot state, ServiceSpec spec) =>
+        HostNeeds.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
+        || !Dependencies.Of(spec).IsEmpty;
+
+    /// <summary>Any deployer of the namespace can push a build under any name.</summary>
+    private static bool IsFromTrustedAuthor(StateSnapshot state, ImageName build) => state.Revisions.Values.Any(
+        revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes)
+            && revision.Spec.Template.AllImages().Contains(build.Text));
+}
