@@ -49,7 +49,15 @@ public sealed class EngineGuardTests(bool isWorker)
         await _engine.DisposeAsync();
     }
 
-    [TestCase($"/volumes/{Copy}?force=1")]
+    [Test]
+    public async Task Force_keeps_the_volume_of_an_idle_service()
+    {
+        var db = _host.State.ServiceNamed("db")!;
+        await _host.ApplyAsync(Change.Update(db with { Spec = db.Spec with { Labels = db.Spec.Labels.Add("swarmnet.autoscale", "min=0,max=1") } }));
+        await A_removal_of_something_in_use_is_refused($"/volumes/{Copy}?force=1");
+    }
+
+    [TestCase($"/volumes/{Copy}")]
     [TestCase($"/volumes/manager1/{Copy}")]
     [TestCase("/images/app:1?force=1")]
     [TestCase("/images/aaaa?force=1")]
@@ -61,6 +69,7 @@ public sealed class EngineGuardTests(bool isWorker)
     }
 
     [TestCase("DELETE", "/images/app:spare", "app:spare")]
+    [TestCase("DELETE", $"/volumes/{Copy}?force=1", $"{Copy}?force=1")]
     [TestCase("DELETE", "/volumes/junk", "junk")]
     [TestCase("POST", """/volumes/prune?filters={"all":["true"],"node":["manager1"]}""", "junk kept")]
     [TestCase("POST", """/v1.41/volumes/prune?filters={"label!":["keep"]}""", "junk")]

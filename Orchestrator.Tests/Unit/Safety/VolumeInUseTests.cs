@@ -23,6 +23,31 @@ public sealed class VolumeInUseTests
         Assert.That(_cluster.State.Volumes.Values.Single().Removal, Is.Not.Empty);
     }
 
+    [Test]
+    public void Force_deletes_the_volume_of_a_service_that_was_scaled_to_zero()
+    {
+        var db = _cluster.CreateOnA("db", Named("data"));
+        Assert.Throws<ApiException>(() => Remove("data", force: true));
+        _cluster.Scale(db, 0);
+        Remove("data", force: true);
+        Assert.That(_cluster.State.Volumes.Values.Single().Removal, Is.Not.Empty);
+    }
+
+    [TestCase(ModeKind.Replicated, "swarmnet.autoscale", "min=0,max=1")]
+    [TestCase(ModeKind.ReplicatedJob, "swarmnet.schedule", "0 0 1 1 *")]
+    [TestCase(ModeKind.Replicated, "constrained", "")]
+    public void Force_keeps_a_volume_that_another_service_will_start_on(ModeKind mode, string label, string value)
+    {
+        _cluster.Scale(_cluster.CreateOnA("db", Named("data")), 0);
+        _cluster.Create("other", Named("data"), change: spec => spec with
+        {
+            Mode = new() { Kind = mode, Replicas = label == "constrained" ? 1u : 0 },
+            Labels = spec.Labels.Add(label, value),
+            Template = spec.Template with { Placement = new() { Constraints = ["node.labels.absent==true"] } },
+        });
+        Assert.That(Assert.Throws<ApiException>(() => Remove("data", force: true))!.Message, Does.Contain("other"));
+    }
+
     [TestCase(2, "", "data-1 data-2")]
     [TestCase(0, "", "data-1 data-2 data-3")]
     [TestCase(1, "min=1,max=3,cpu=50%", "data-1 data-2 data-3")]
@@ -66,7 +91,8 @@ public sealed class VolumeInUseTests
         Assert.That(Kept(), Is.EqualTo("data data"));
     }
 
-    private void Remove(string name) => _cluster.Write(name, writes => writes.Remove(null, onlyStale: false));
+    private void Remove(string name, bool force = false) =>
+        _cluster.Write(name, writes => writes.Remove(null, onlyStale: false, force: force));
 
     private string Kept() => string.Join(' ', _cluster.State.Volumes.Values
         .Where(copy => new InUse(_cluster.State).Volumes.RefusalFor(copy) is not null).Select(copy => copy.Name));

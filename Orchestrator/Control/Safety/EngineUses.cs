@@ -10,11 +10,12 @@ internal static class EngineUses
     public static EngineUse Of(StateSnapshot state, Node node, EngineUseRequest request)
     {
         var inUse = new InUse(state);
+        var needs = request.IsForced ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
         return new EngineUse
         {
             KeptVolumes = StringMap.Empty.SetItems(
                 from name in request.RemovedVolumes
-                let refusal = inUse.Volumes.RefusalFor(node, name)
+                let refusal = needs.RefusalFor(node, name)
                 where refusal is not null
                 select KeyValuePair.Create(name, refusal)),
             Images = request.RemovesImages ? [.. inUse.Images()] : [],

@@ -15,6 +15,10 @@ internal sealed class InUse(StateSnapshot state)
 {
     public VolumeNeeds Volumes => field ??= new(state, Specs);
 
+    /// <summary>For <c>volume rm --force</c>: a service that a user has scaled to 0 does not count.</summary>
+    public VolumeNeeds VolumesUnlessScaledToZero =>
+        field ??= new(state, [.. Specs.Where(use => !IsScaledToZero(use.Service))]);
+
     private (Service Service, ServiceSpec Spec)[] Specs => field ??=
         [.. state.Services.Values.SelectMany(service => SpecsOf(state, service), (service, spec) => (service, spec))];
 
@@ -97,6 +101,10 @@ internal sealed class InUse(StateSnapshot state)
     /// <summary>The versions of secrets and configs that a rollback to this revision may need.</summary>
     public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)
         .Concat(revision.Services.SelectMany(service => ServiceFiles.NamedBy(service.Spec)).Select(file => file.Id));
+
+    /// <summary>Only a user starts such a service again. Idle and scheduled services start by themselves.</summary>
+    private bool IsScaledToZero(Service service) =>
+        service.Spec.Mode is { IsJob: false, IsPerNode: false, Replicas: 0 } && state.PolicyOf(service) is null;
 
     private IEnumerable<ServiceSpec> KeptSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(
         state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(one => one.Spec));

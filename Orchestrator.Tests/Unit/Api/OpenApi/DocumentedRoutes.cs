@@ -203,6 +203,7 @@ internal static class DocumentedRoutes
                 VolumeName, new("node", "Only copies on the node with this name or ID."),
                 new("stale", "Only stale copies, without incomplete ones.", "boolean"),
                 new("copy", "Only the incomplete copy with this `EngineName`. Requires `node`."),
+                new("force", "Also if its services were scaled to 0 by hand. Ignored with `stale` or `copy`.", "boolean"),
             ],
             Successes = [204],
             Errors = [400, 404, 409],

@@ -20,7 +20,7 @@ internal static class VolumeChanges
             Flag.Text("--node", "Delete only the copies on this node", "node"),
             Flag.Switch("--stale", "Delete only the copies that a move, reset or failover left behind"),
             Flag.Text("--copy", "With --node: delete only this incomplete copy, which --stale skips", "name"),
-            Flag.Switch("--force", "Do not fail if the volume does not exist", "-f"),
+            Flag.Switch("--force", "Ignore a missing volume, and delete that of a service scaled to 0 by hand", "-f"),
         ],
     };
 
@@ -125,7 +125,7 @@ internal static class VolumeChanges
         if (targets.Count == 0 && incomplete is not null)
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");
-        await run.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, ct);
+        await run.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, run.IsOn("--force") && !onlyStale, ct);
         if (node is null && !onlyStale)
             foreach (var host in volume?.UnreportedNodes ?? [])
                 run.Error.WriteLine($"Warning: node {host} has not connected since the cluster was restored. If it has "

@@ -49,9 +49,11 @@ internal static class VolumeClient
             ApiQuery.Path("swarmnet/v1/nodes", node, "/volume-moves"), () => VolumeJson.Wire.NodeVolumeMovesDto, ct);
 
     public static Task RemoveVolumeAsync(
-        this ApiClient api, string name, string? node, bool onlyStale, string? copy, CancellationToken ct) =>
+        this ApiClient api, string name, string? node, bool onlyStale, string? copy, bool force,
+        CancellationToken ct) =>
         api.DeleteAsync(
             ApiQuery.With(
-                ApiQuery.Path(Collection, name), ("node", node), ("stale", onlyStale ? "1" : null), ("copy", copy)),
+                ApiQuery.Path(Collection, name), ("node", node), ("stale", onlyStale ? "1" : null), ("copy", copy),
+                ("force", force ? "1" : null)),
             ct);
 }

@@ -16,6 +16,9 @@ public sealed record EngineUseRequest
     /// <summary>Names of volumes to resolve to their current copies.</summary>
     [Key(2)] public ImmutableArray<string> MountedVolumes { get; init; } = [];
 
+    /// <summary>The volumes of services that a user has scaled to 0 may be deleted. Version 0.4 keeps them.</summary>
+    [Key(3)] public bool IsForced { get; init; }
+
     public bool Removes => RemovesImages || !RemovedVolumes.IsEmpty;
 }
 

@@ -13,9 +13,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     /// <returns>by name, why a volume must not be deleted</returns>
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
-        IEnumerable<string> names, CancellationToken ct) =>
-        (await ReadAsync(new() { RemovedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
-        .KeptVolumes;
+        IEnumerable<string> names, CancellationToken ct) => (await ReadAsync(RemovalOf(names), ct)).KeptVolumes;
 
     public async Task<KeptImages> KeptImagesAsync(CancellationToken ct) =>
         new((await ReadAsync(new() { RemovesImages = true }, ct)).Images);
@@ -24,9 +22,10 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         (await ReadAsync(new() { MountedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
         .Mounts;
 
-    public async Task RequireUnusedVolumeAsync(string name, CancellationToken ct)
+    public async Task RequireUnusedVolumeAsync(string name, bool force, CancellationToken ct)
     {
-        if ((await KeptVolumesAsync([name], ct)).TryGetValue(name, out var refusal))
+        var use = await ReadAsync(RemovalOf([name]) with { IsForced = force }, ct);
+        if (use.KeptVolumes.TryGetValue(name, out var refusal))
             throw ApiException.Conflict(refusal, ErrorCodes.InUse);
     }
 
@@ -38,6 +37,9 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
                 $"image {name} is in use by {(use.IsForRollback ? "a kept revision of " : "")}service {use.Service}: "
                 + "remove the service first, or free space with swarmnet image prune", ErrorCodes.InUse);
     }
+
+    private static EngineUseRequest RemovalOf(IEnumerable<string> volumes) =>
+        new() { RemovedVolumes = [.. volumes.Where(name => !VolumeInventory.IsAnonymous(name))] };
 
     private async Task<EngineUse> ReadAsync(EngineUseRequest request, CancellationToken ct)
     {

@@ -46,7 +46,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var (guard, name) = (new EngineGuard(context, engine), http.RouteText("id"));
         if (guard.IsInCluster
             && await engine.FindAsync($"/volumes/{Uri.EscapeDataString(name)}", http.RequestAborted) is { } volume)
-            await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.RequestAborted);
+            await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
         await engine.ForwardAsync(http);
     }
 
@@ -178,7 +178,8 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                 throw ApiException.Conflict($"{other.Name} has a volume {text}, so name it as NODE/{text}; {error}");
         if (results.Found is [var (engine, volume)])
         {
-            await new EngineGuard(context, engine).RequireUnusedVolumeAsync(volume.Text("Name"), http.RequestAborted);
+            await new EngineGuard(context, engine)
+                .RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
             if (MeansAnotherCopy(view, text, engine))
                 throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
                     + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");

@@ -75,7 +75,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     }
 
     private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
-        !http.Request.Query.ContainsKey("copy") ? writes.Remove(node, http.Flag("stale"))
+        !http.Request.Query.ContainsKey("copy") ? writes.Remove(node, http.Flag("stale"), force: http.Flag("force"))
         : node is null ? throw ApiException.Bad("a copy (--copy) requires its node (--node)")
         : writes.Remove(node, onlyStale: true, http.Argument("copy")));
 

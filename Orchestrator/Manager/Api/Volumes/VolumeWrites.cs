@@ -18,7 +18,8 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <param name="node">null: on all nodes</param>
     /// <param name="onlyStale">skips the incomplete copies that were kept, which may have the newest data</param>
     /// <param name="incomplete">engine name of the one incomplete copy to delete; null for the default</param>
-    public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null)
+    /// <param name="force">also deletes the volume of a service that a user has scaled to 0</param>
+    public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null, bool force = false)
     {
         var copies = _draft.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
             .Where(copy => incomplete is not null
@@ -27,7 +28,9 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         if (copies.Length == 0)
             throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
                 $"volume {_shown} has no such copy: see swarmnet volume ls");
-        if (copies.Select(new InUse(state).Volumes.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
+        var inUse = new InUse(state);
+        var needs = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
+        if (copies.Select(needs.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
             throw ApiException.Conflict(refusal, ErrorCodes.InUse);
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
             if (state.Node(copy.NodeId) is not { } host)
