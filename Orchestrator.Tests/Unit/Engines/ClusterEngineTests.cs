@@ -216,7 +216,7 @@ public sealed class ClusterEngineTests
             ["info"] => """{"Images":2,"Plugins":{"Volume":["local","nfs:latest"]}}""",
             ["volumes"] => $$"""{"Volumes":[{"Name":"{{own}}"},{"Name":"both"}]}""",
             ["containers", "json"] => $$"""
-                [{"Id":"{{own}}","Names":["/{{own}}"],"State":"exited"},
+                [{"Id":"{{own}}","Names":["/{{own}}"],"State":"exited","NetworkSettings":{"Networks":{"needed":{} } } },
                  {"Id":"swarm","Labels":{"com.docker.swarm.task.id":"t"},"Names":["/old"],"State":"exited"}]
                 """,
             ["containers", var name, "json"] when name == own => $$"""{"Id":"1234","Name":"/{{own}}"}""",
@@ -225,6 +225,7 @@ public sealed class ClusterEngineTests
             ["images", "json"] => """[{"Id":"1","RepoTags":["app:1"]},{"Id":"2","RepoTags":["junk:1"]}]""",
             ["networks"] => """
                 [{"Id":"own","Name":"mine","Scope":"local"},{"Id":"1","Name":"bridge","Scope":"local"},
+                 {"Id":"5","Name":"needed","Scope":"local"},
                  {"Id":"2","Name":"copy","Scope":"local","Labels":{"swarmnet.cluster.id":"cluster1"}},
                  {"Id":"3","Name":"config","Scope":"local","ConfigOnly":true},{"Id":"4","Name":"old","Scope":"swarm"}]
                 """,

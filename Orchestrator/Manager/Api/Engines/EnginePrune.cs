@@ -32,16 +32,24 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(_ct)) ?? new JsonObject();
     }
 
-    /// <summary>Spares the engine's copies of the cluster's networks, and those of Swarm mode.</summary>
+    /// <summary>
+    /// Spares the engine's copies of the cluster's networks, those of Swarm mode, and those of stopped containers,
+    /// which could not start again.
+    /// </summary>
     /// <returns>the deleted names</returns>
     public async Task<List<string>> NetworksAsync(PruneFilter filter)
     {
         var deleted = new List<string>();
+        // A container that has never started has only the name or id that it was created with.
+        var attached = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
+            .SelectMany(container => container.Field("NetworkSettings").Field("Networks").Members())
+            .Select(network => network.Key).ToHashSet();
         foreach (var network in (await engine.GetAsync("/networks", _ct)).Items())
         {
             var (name, labels) = (network.Text("Name"), network.Map("Labels"));
             if (network.Text("Scope") != PredefinedNetworks.LocalScope || network.IsTrue("ConfigOnly")
-                || NodeNetworks.Has(name) || name == "docker_gwbridge" || labels.ContainsKey(LabelNames.ClusterId))
+                || NodeNetworks.Has(name) || name == "docker_gwbridge" || labels.ContainsKey(LabelNames.ClusterId)
+                || attached.Contains(name) || attached.Contains(network.Text("Id")))
                 continue;
             if (!DateTimeOffset.TryParse(network.Text("Created"), CultureInfo.InvariantCulture, out var created))
                 created = DateTimeOffset.MaxValue;
