@@ -52,7 +52,7 @@ internal sealed class Caller(string name, ImmutableArray<Grant> grants) : Claims
     /// <summary>Checks that passing the grant on gives nobody more than this caller holds.</summary>
     /// <returns>a permission of the grant that this caller lacks, or null</returns>
     public Permission? LacksOf(Grant grant) => PermissionCatalog.All.FirstOrDefault(
-        permission => grant.Allows(permission, grant.Namespace) && !Has(permission, grant.Namespace));
+        permission => grant.Allows(permission, grant.Namespace) && !MayGrant(permission, grant.Namespace));
 
     /// <summary>The message of a denial.</summary>
     public string Lacks(Permission permission, string? space = null) => $"{name} lacks the permission \"{permission}\""
@@ -60,4 +60,12 @@ internal sealed class Caller(string name, ImmutableArray<Grant> grants) : Claims
             : PermissionCatalog.IsNamespaced(permission) && grants.Any(grant => grant.Namespace != Namespaces.All)
                 ? $" in namespace {where}"
                 : "");
+
+    /// <summary>
+    /// Version 0.4 added <c>built-image</c> to the role <c>deployer</c>, which custom roles of version 0.3 must still
+    /// grant. A build runs nothing that a caller who creates and updates services could not run from a registry.
+    /// </summary>
+    private bool MayGrant(Permission permission, string space) => Has(permission, space)
+        || (permission.Kind == "built-image" && Has(new(Verb.Create, "service"), space)
+            && Has(new(Verb.Update, "service"), space));
 }
