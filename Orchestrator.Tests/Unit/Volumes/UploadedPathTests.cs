@@ -2,8 +2,10 @@ using System.Security.Cryptography;
 using System.Text;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.NodeAgent.Volumes;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Access;
+using Orchestrator.Tests.Unit.Builders;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -15,6 +17,8 @@ public sealed class UploadedPathTests
     private readonly string _home = Directory.CreateTempSubdirectory("swarmnet-checkouts-").FullName;
     private ApiHost _host = null!;
     private TestUser _user = null!;
+
+    private static string Oversized => RandomNumberGenerator.GetHexString(1_200_000);
 
     private Service App => _host.State.ServiceNamed("shop_app")!;
 
@@ -161,13 +165,50 @@ public sealed class UploadedPathTests
     [Test]
     public async Task An_oversized_path_refuses_only_its_first_deployment()
     {
-        var large = $"data/a={RandomNumberGenerator.GetHexString(1_200_000)}";
+        var large = $"data/a={Oversized}";
         var before = _host.State.Index;
         Assert.That((await RunAsync("./data:/d", large)).Error, Does.Contain("./data cannot be uploaded: it exceeds the limit of 500 KiB"));
         Assert.That(_host.State.Index, Is.EqualTo(before));
         await DeployAsync("./data:/d", "data/a=1");
         Assert.That(await DeployAsync("./data:/d", large), Does.Contain("keeps its data"));
         Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [TestCase("./static:/s:ro", "")]
+    [TestCase("./static:/s", "")]
+    [TestCase("./static:/s:ro", "static/a=small")]
+    public async Task An_oversized_path_stays_a_bind_mount_if_a_node_has_it(string mount, string earlier)
+    {
+        _user = await _host.CreateUserAsync("root", "admin");
+        if (earlier.Length > 0)
+            await DeployAsync(mount, earlier);
+        LetNodesReport(HostPaths.Examine); // the node sees the client's files
+        var warnings = await DeployAsync($"{mount} ./conf:/c:ro", $"static/a={Oversized} conf/b=1");
+        Assert.That(warnings, Does.Contain("./static is not uploaded").And.Contain("These nodes have one: manager1"));
+        Assert.That(Container.Mounts.Single(), Has.Property("Type").EqualTo(MountType.Bind).And.Property("Source").EndsWith("/static"));
+        Assert.That(Files, Is.EqualTo("/c/b=1"));
+    }
+
+    [TestCase("admin", false, "./static:/s:ro")]
+    [TestCase("deployer", true, "./static:/s:ro")]
+    [TestCase("admin", true, ".:/app:ro ./data:/d")]
+    public async Task An_oversized_path_is_refused_without_a_copy_that_may_be_mounted(string role, bool nodeHasIt, string mounts)
+    {
+        _user = await _host.CreateUserAsync("builder", role);
+        await DeployAsync("./data:/d", "data/a=1");
+        LetNodesReport(_ => new PathReport { HasAll = nodeHasIt });
+        var before = _host.State.Index;
+        Assert.That((await RunAsync(mounts, $"static/a={Oversized}")).Error, Does.Contain("cannot be uploaded"));
+        Assert.That(_host.State.Index, Is.EqualTo(before));
+    }
+
+    [Test]
+    public void An_empty_folder_on_a_node_is_no_copy()
+    {
+        Assert.That(HostPaths.Examine([_home]).HasAll, Is.False);
+        File.WriteAllText(Path.Join(_home, "a"), "");
+        Assert.That(HostPaths.Examine([_home, Path.Join(_home, "a")]).HasAll, Is.True);
+        Assert.That(HostPaths.Examine([_home, Path.Join(_home, "b")]).HasAll, Is.False);
     }
 
     [Test]
@@ -192,6 +233,11 @@ public sealed class UploadedPathTests
             "service create -d --no-resolve-image --name shop_app --replicas 3 --secret source=files,target=swarmnet.files:/c app");
         Assert.That(shop.NodesOf("app"), Is.EqualTo("ccc"));
     }
+
+    private void LetNodesReport(Func<IEnumerable<string>, PathReport> examine) => _host.Context.Manager = _host.Context.Manager! with
+    {
+        Streams = new ScriptedNodes((_, request, stream) => ScriptedNodes.SendAsync(stream, examine(((PathStreamRequest)request).Paths))),
+    };
 
     /// <returns>the warnings</returns>
     private async Task<string> DeployAsync(string volumes, string local)

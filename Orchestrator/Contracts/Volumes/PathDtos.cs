@@ -55,6 +55,14 @@ public sealed record BoundPathDto
     public bool Confirmed { get; set; }
 }
 
+/// <summary>The nodes that have the paths of a request.</summary>
+public sealed record PathNodesDto
+{
+    /// <summary>Host names.</summary>
+    public IReadOnlyList<string> Nodes { get; set; } = [];
+}
+
+[JsonSerializable(typeof(PathNodesDto))]
 [JsonSerializable(typeof(PathBindRequestDto))]
 [JsonSerializable(typeof(BoundPathsDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

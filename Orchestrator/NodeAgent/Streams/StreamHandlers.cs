@@ -8,6 +8,7 @@ using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
 using Orchestrator.NodeAgent.TaskAccess;
 using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.NodeAgent.Volumes;
 using Orchestrator.NodeAgent.Volumes.Moves;
 
 namespace Orchestrator.NodeAgent.Streams;
@@ -57,6 +58,8 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
             if (await _dataPaths.RunAsync(probe.Nodes, ct) is { } responding)
                 await FrameStream.WriteFrameAsync(stream, new DataPathReport { Responding = [.. responding] }, ct);
         }),
+        PathStreamRequest query => OutputOnly(async (stream, ct) =>
+            await FrameStream.WriteFrameAsync(stream, HostPaths.Examine(query.Paths), ct)),
         _ => null,
     };
 

@@ -7,6 +7,7 @@ using Orchestrator.Core.Images;
 using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Api.Usage;
+using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Rules;
 
 namespace Orchestrator.Tests.Unit.Api.OpenApi;
@@ -67,7 +68,13 @@ public sealed class OpenApiTests
         await PopulateAsync();
         if (route.EndsWith("/replacement", StringComparison.Ordinal))
             await _host.SendAsync("DELETE", "/nodes/web?force=1");
-        var answer = await CheckAsync(route, route.EndsWith("/ignored-host-access", StringComparison.Ordinal) ? "?requested=devices" : "");
+        var query = route.EndsWith("/ignored-host-access", StringComparison.Ordinal) ? "?requested=devices" : "";
+        if (route.EndsWith("/paths/nodes", StringComparison.Ordinal))
+        {
+            var nodes = new ScriptedNodes((_, _, stream) => ScriptedNodes.SendAsync(stream, new PathReport { HasAll = true }));
+            (_host.Context.Manager, query) = (_host.Context.Manager! with { Streams = nodes }, "?path=/srv");
+        }
+        var answer = await CheckAsync(route, query);
         Assert.That(answer.Body.Trim(), Is.Not.EqualTo("[]").And.Not.EqualTo("{}"), "an empty response fits any type: extend PopulateAsync");
     }
 

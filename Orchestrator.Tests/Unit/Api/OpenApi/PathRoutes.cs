@@ -9,6 +9,13 @@ internal static class PathRoutes
     public static RouteRow[] Rows =>
     [
         new("GET /swarmnet/v1/paths", "listPaths", "List the host paths that are bound to nodes") { Response = Paths },
+        new("GET /swarmnet/v1/paths/nodes", "findPaths", "List the nodes that have host paths")
+        {
+            Description = "Also needs `use host-mount`. An empty folder does not count, nor does a node that does not respond.",
+            Parameters = [new("path", "An absolute path. Required; repeat it for nodes that have all of several paths.")],
+            Response = RouteBody.Of(PathJson.Wire.PathNodesDto),
+            Errors = [400],
+        },
         new("POST /swarmnet/v1/paths/bind", "bindPaths", "Bind the project paths of a stack to nodes")
         {
             Description = "Send it before the services. A service that is bound already keeps its node.",

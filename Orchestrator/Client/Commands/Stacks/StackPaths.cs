@@ -26,7 +26,11 @@ internal static class StackPaths
         if (deployed.Bindings.AcceptsUploads)
         {
             var uses = await PathChoice.ChooseAsync(run, plan, deployed, onNodes, ct);
-            plan = new PathUploads(run, plan, deployed, uses).Apply();
+            var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
+            var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Refused], ct);
+            if (synced.Count > 0)
+                uploads = new PathUploads(run, plan, deployed, uses.FindAll(use => !synced.Contains(use))).Prepare();
+            plan = uploads.Apply();
         }
         return KeepBindSources(run, plan, onNodes);
     }

@@ -24,6 +24,21 @@ internal static class PathClient
         }
     }
 
+    /// <returns>the nodes with all the paths; none if the caller may not mount them, or before version 0.5</returns>
+    public static async Task<IReadOnlyList<string>> FindPathsAsync(
+        this ApiClient api, IEnumerable<string> paths, CancellationToken ct)
+    {
+        try
+        {
+            var query = ApiQuery.With($"{Collection}/nodes", [.. paths.Select(path => ("path", (string?)path))]);
+            return (await api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct)).Nodes;
+        }
+        catch (CliException e) when (IsUnsupported(e) || e.Status == 403)
+        {
+            return [];
+        }
+    }
+
     public static Task<BoundPathsDto> BindPathsAsync(
         this ApiClient api, PathBindRequestDto request, CancellationToken ct) =>
         api.PostAsync(

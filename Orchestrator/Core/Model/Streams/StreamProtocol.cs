@@ -61,6 +61,7 @@ public enum InviteOutcome
 [Union(11, typeof(ResticStreamRequest))]
 [Union(12, typeof(PluginStreamRequest))]
 [Union(13, typeof(DataPathStreamRequest))]
+[Union(14, typeof(PathStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

@@ -18,41 +18,49 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
 
     private readonly List<PathRoot> _roots = [];
-    private readonly List<ComposeProblem> _errors = [];
+    private readonly List<PathMount> _mounts = [];
+    private readonly Dictionary<PathRoot, PlannedFile> _secrets = [];
+    private readonly List<(PathRoot Root, ComposeProblem Error)> _refusals = [];
+    private readonly List<string> _warnings = [];
     private readonly List<(string Heading, string Path)> _notes = [];
+
+    /// <summary>The paths that are too large or unreadable, for which <see cref="Apply"/> throws.</summary>
+    public IEnumerable<PathRoot> Refused => _refusals.Select(refusal => refusal.Root);
 
     /// <summary>People rarely add <c>ro</c> to configuration, which as a volume would tie tasks to a node.</summary>
     public static bool IsConfiguration(StackPlan plan, IEnumerable<PathUse> writers, LocalTree tree) =>
         tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source)
             && (tree.IsFile || IsConfigurationFolder(use.Target, tree)));
 
-    /// <exception cref="CliException">a path cannot be uploaded</exception>
-    public StackPlan Apply()
+    /// <summary>Reads the local files. Changes and prints nothing.</summary>
+    public PathUploads Prepare()
     {
         FindVolumes();
         foreach (var name in uses.Select(use => use.Name).Distinct().Where(name => VolumeAround(name) is null))
             _roots.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
-        var mounts = uses.SelectMany(MountsFor).ToList();
-        var secrets = new List<PlannedFile>();
-        var uploaded = new Dictionary<PathRoot, string>();
-        foreach (var group in mounts.GroupBy(mount => mount.Root))
-            if (SecretFor(group.Key, [.. group], mounts) is { } secret)
-            {
-                secrets.Add(secret);
-                uploaded[group.Key] = secret.Name;
-            }
-        if (_errors.Count > 0)
-            throw ComposeFiles.Refusal(ExitCode.Usage, _errors, areManifests: false);
+        _mounts.AddRange(uses.SelectMany(MountsFor));
+        foreach (var group in _mounts.GroupBy(mount => mount.Root))
+            if (SecretFor(group.Key, [.. group], _mounts) is { } secret)
+                _secrets[group.Key] = secret;
+        return this;
+    }
+
+    /// <exception cref="CliException">a path cannot be uploaded</exception>
+    public StackPlan Apply()
+    {
+        _warnings.ForEach(warning => run.Error.WriteLine($"Warning: {warning}"));
+        if (_refusals.Count > 0)
+            throw ComposeFiles.Refusal(ExitCode.Usage, [.. _refusals.Select(one => one.Error)], areManifests: false);
         foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
             run.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
         foreach (var use in uses)
             use.Container.Mounts = [.. use.Container.Mounts!.Where(mount => !ReferenceEquals(mount, use.Mount))];
-        foreach (var mount in mounts)
-            mount.AddToContainer(uploaded.GetValueOrDefault(mount.Root), OwnerOf(mount, mounts));
+        foreach (var mount in _mounts)
+            mount.AddToContainer(_secrets.GetValueOrDefault(mount.Root)?.Name, OwnerOf(mount, _mounts));
         var sources = uses.Select(use => use.Source).ToHashSet();
         return plan with
         {
-            Secrets = plan.Secrets.AddRange(secrets),
+            Secrets = plan.Secrets.AddRange(_secrets.Values),
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
@@ -139,7 +147,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
         {
             if (tree.HasFiles)
-                run.Error.WriteLine($"Warning: the local files in {name} are not uploaded: volume {root.Volume} "
+                _warnings.Add($"the local files in {name} are not uploaded: volume {root.Volume} "
                     + "started without files, and keeps its data. To add files, use swarmnet cp.");
             return null;
         }
@@ -151,11 +159,10 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, place);
         }
         if (mayHaveData)
-            run.Error.WriteLine(
-                $"Warning: volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
+            _warnings.Add($"volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
         else
-            _errors.Add(new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. Put the files into "
-                + "the image, or mount a named volume and fill it with swarmnet cp", IsError: true));
+            _refusals.Add((root, new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. Put the files "
+                + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
         return earlier;
     }
 
@@ -164,7 +171,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         if (root.Volume is not null)
             _notes.Add((root.Tree.HasFiles ? SeededVolumes : EmptyVolumes, $"{root.Name} -> {root.Volume}"));
         else if (!root.Tree.HasFiles && (isUploaded || !VolumesInside(root.Name).Any()))
-            run.Error.WriteLine($"Warning: {root.Name} is missing or empty here, so tasks "
+            _warnings.Add($"{root.Name} is missing or empty here, so tasks "
                 + (isUploaded ? "keep the files that were uploaded before" : "get an empty folder"));
         else if (!isUploaded && own.Exists(mount => !mount.Use.Mount.ReadOnly))
             _notes.Add((ReadOnlyUploads, root.Name));

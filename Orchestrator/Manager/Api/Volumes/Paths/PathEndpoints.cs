@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Access;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
@@ -23,6 +24,7 @@ internal sealed class PathEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/swarmnet/v1/paths", ListAsync).Requires(Verb.Read, "service");
+        routes.MapGet("/swarmnet/v1/paths/nodes", SearchAsync).Requires(Verb.Read, "service");
         routes.MapPost("/swarmnet/v1/paths/bind", BindAsync).Requires(Verb.Update, "service");
         routes.MapPost("/swarmnet/v1/paths/reset", ResetAsync).Requires(Verb.Update, "volume");
         routes.MapGet("/swarmnet/v1/nodes/{id}/paths", OfNodeAsync).Requires(Verb.Update, "node");
@@ -55,6 +57,17 @@ internal sealed class PathEndpoints(ApiContext context)
         return RespondAsync(
             http, state.Placements.Values.Where(row => row.Home?.NodeId == node),
             [.. PathDiagnosis.WarningsFor(state, node)]);
+    }
+
+    private async Task SearchAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        manager.Require(new Permission(Verb.Use, HostNeeds.Mount), "the search reads the nodes' file systems");
+        ImmutableArray<string> paths = [.. http.Request.Query["path"].OfType<string>()];
+        if (paths.IsEmpty || !paths.All(path => path.StartsWith('/')))
+            throw ApiException.Bad("path: expected one or more absolute paths");
+        var found = new PathNodesDto { Nodes = await PathSearch.RunAsync(manager, paths, http.RequestAborted) };
+        await Respond.JsonAsync(http, found, PathJson.Wire.PathNodesDto);
     }
 
     private async Task BindAsync(HttpContext http)

@@ -1,0 +1,33 @@
+using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>
+/// Version 0.3 uploaded nothing, so its scripts copy a project to the nodes before they deploy it. A path that cannot
+/// be uploaded stays a bind mount if a node has such a copy.
+/// </summary>
+internal static class SyncedPaths
+{
+    /// <param name="uses">the result of <see cref="PathChoice"/></param>
+    /// <param name="refused">see <see cref="PathUploads.Refused"/></param>
+    /// <returns>the mounts that stay; none unless that resolves every refusal</returns>
+    public static async Task<List<PathUse>> FindAsync(
+        Invocation run, DeployedPaths deployed, List<PathUse> uses, List<PathRoot> refused, CancellationToken ct)
+    {
+        // A folder above a staying path stays too, and then so does everything in that folder.
+        var nested = uses.FindAll(use => refused.Exists(root => PathNames.Overlap(root.Name, use.Name)));
+        var staying = uses.FindAll(use => nested.Exists(other => PathNames.Overlap(other.Name, use.Name)));
+        // A bind mount would hide the data in an existing volume.
+        if (staying.Count == 0 || deployed.VolumePaths([.. staying.Select(use => use.Name)]).Count > 0)
+            return [];
+        var sources = staying.Where(use => refused.Exists(root => root.Name == use.Name)).Select(use => use.Source);
+        var nodes = await run.Api.FindPathsAsync(sources.Distinct(), ct);
+        if (nodes.Count == 0)
+            return [];
+        foreach (var root in refused)
+            run.Error.WriteLine($"Warning: {root.Name} is not uploaded: {root.Tree.Problem}. Tasks mount the copy on "
+                + $"their node instead. These nodes have one: {string.Join(", ", nodes)}");
+        return staying;
+    }
+}
