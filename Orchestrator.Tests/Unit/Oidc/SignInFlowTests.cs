@@ -6,7 +6,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Security;
+using Orchestrator.Executable.Composition;
 using Orchestrator.Manager.Api.Oidc;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -46,6 +48,44 @@ internal sealed class SignInFlowTests
         var flows = new SignInFlows(Provider with { Scopes = scope == "" ? [] : [scope] }, metadata, TimeProvider.System);
         var query = QueryHelpers.ParseQuery(new Uri(flows.StartWithRedirect("x", offline, new ControlPlane().Ids).Url).Query);
         Assert.That($"{query["scope"]}|{query.GetValueOrDefault("prompt")}|{query.GetValueOrDefault("access_type")}", Is.EqualTo(expected));
+    }
+
+    [TestCase(Standard, "openid email offline_access")]
+    [TestCase("""{"scopes_supported":["email"]}""", "openid email")]
+    public void Scopes_of_version_0_3_get_a_refresh_token_until_they_are_set_again(string discovery, string expected)
+    {
+        var store = new StateStore();
+        store.Apply(1, new Transaction
+        {
+            Format = Formats.Plugins,
+            Changes = [Change.Create(new Cluster { Id = new("c") }), Change.Create(Provider with { SignIn = true, Scopes = ["email"] })],
+        });
+        store.Apply(2, FormatMigration.To(Transaction.CurrentFormat, store.Current, new NetworkId("n"), default));
+        var migrated = store.Current.All(StoredKinds.IdentityProviders)["sso"];
+
+        Assert.That(ScopeOf(migrated), Is.EqualTo(expected));
+        Assert.That(ScopeOf(ProviderMapper.Apply(migrated, new() { UserClaim = "sub" }, "default")), Is.EqualTo(expected));
+        Assert.That(ScopeOf(ProviderMapper.Apply(migrated, new() { Scopes = ["email"] }, "default")), Is.EqualTo("openid email"));
+
+        string? ScopeOf(IdentityProvider provider)
+        {
+            var metadata = OpenIdConnectConfiguration.Create(discovery);
+            metadata.AuthorizationEndpoint = "https://sso.test/authorize";
+            var start = new SignInFlows(provider, metadata, TimeProvider.System).StartWithRedirect("x", true, new ControlPlane().Ids);
+            return QueryHelpers.ParseQuery(new Uri(start.Url).Query)["scope"];
+        }
+    }
+
+    [Test]
+    public void Scopes_of_version_0_4_stay_exact()
+    {
+        var store = new StateStore();
+        store.Apply(1, new Transaction
+        {
+            Format = Formats.DataSafety,
+            Changes = [Change.Create(new Cluster { Id = new("c") }), Change.Create(Provider with { Scopes = ["email"] })],
+        });
+        Assert.That(FormatMigration.To(Transaction.CurrentFormat, store.Current, new NetworkId("n"), default).Changes, Is.Empty);
     }
 
     [Test]

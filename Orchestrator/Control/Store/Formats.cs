@@ -62,6 +62,9 @@ public static class Formats
     /// <summary>The records that version 0.4 added to keep data and availability through operations.</summary>
     public const int DataSafety = 17;
 
+    /// <summary>The fields that version 0.5 added.</summary>
+    public const int Version05 = 18;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {
@@ -135,6 +138,8 @@ public static class Formats
         file.Driver is not null ? Plugins : TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
 
     internal static int OfGateway(GatewaySettings settings) => settings.Placement is null ? Gateway : DataSafety;
+
+    internal static int OfIdentityProvider(IdentityProvider provider) => provider.AddsOfflineScope ? Version05 : Teams;
 
     internal static int OfHook(Hook hook) => hook.Target == HookTarget.Http ? Hooks : Plugins;
 

@@ -9,7 +9,7 @@ internal static class StoredKinds
     /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
     /// its state would diverge. Lower formats stay readable.
     /// </summary>
-    public const int CurrentFormat = 17;
+    public const int CurrentFormat = 18;
 
     public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
     {
@@ -103,7 +103,7 @@ internal static class StoredKinds
         new(Table.AccessSettings, "access setting", Formats.Teams);
 
     public static readonly StoredKind<IdentityProvider> IdentityProviders =
-        new(Table.IdentityProviders, "identity provider", Formats.Teams);
+        new(Table.IdentityProviders, "identity provider", Formats.Teams) { FieldFormat = Formats.OfIdentityProvider };
 
     public static readonly StoredKind<ServiceAccount> ServiceAccounts =
         new(Table.ServiceAccounts, "service account", Formats.Teams);

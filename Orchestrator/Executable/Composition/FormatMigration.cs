@@ -29,6 +29,11 @@ internal static class FormatMigration
         }
         if (Reaches(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } until)
             cluster = cluster with { HostAccessIgnoredUntil = until };
+        if (Reaches(Formats.DataSafety) && level >= Formats.Version05)
+            changes.AddRange(
+                from provider in state.All(StoredKinds.IdentityProviders).Values
+                where !provider.Scopes.IsEmpty
+                select Change.Update(provider with { AddsOfflineScope = true }));
         if (!ReferenceEquals(cluster, state.Cluster))
             changes.Insert(0, Change.Update(cluster));
         return new Transaction { Format = level, Changes = [.. changes] };

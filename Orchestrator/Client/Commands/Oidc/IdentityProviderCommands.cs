@@ -105,6 +105,7 @@ internal static class IdentityProviderCommands
         run.Out.WriteLine(provider.Name);
         if (provider is { Groups: [], Rules: [] })
             run.Error.WriteLine("Warning: without a group or a rule, no token of this provider gets access.");
+        WarnOfMissingOfflineScope(run, provider);
         return ExitCode.Ok;
     }
 
@@ -129,6 +130,7 @@ internal static class IdentityProviderCommands
             Rules = [.. rules.Concat(addedRules).DistinctBy(MappingSyntax.Format)],
         }, ct);
         run.Out.WriteLine(old.Name);
+        WarnOfMissingOfflineScope(run, changes);
         return ExitCode.Ok;
 
         void RequireRemoved(int count, string what)
@@ -138,6 +140,13 @@ internal static class IdentityProviderCommands
                     ExitCode.NotFound, $"identity provider {old.Name} has no {what}", null,
                     $"See: swarmnet identity-provider inspect --pretty {old.Name}");
         }
+    }
+
+    private static void WarnOfMissingOfflineScope(Invocation run, IdentityProviderDto provider)
+    {
+        if (provider.Scopes is { Count: > 0 } scopes && !scopes.Contains("offline_access"))
+            run.Error.WriteLine("Warning: without --scope offline_access, most providers issue no refresh token, so "
+                + "a login ends when its first token expires.");
     }
 
     private static IdentityProviderDto SettingsOf(Invocation run)

@@ -37,6 +37,11 @@ public sealed record IdentityProvider : IStoreObject, IRoleHolder
 
     [Key(11)] public ImmutableArray<ClaimRule> Rules { get; init; } = [];
 
+    /// <summary>
+    /// <see cref="Scopes"/> were set under version 0.3, which also requested <c>offline_access</c> if it was offered.
+    /// </summary>
+    [Key(12)] public bool AddsOfflineScope { get; init; }
+
     public string Key => Name;
 
     /// <summary>A token's issuer and audience select one provider.</summary>

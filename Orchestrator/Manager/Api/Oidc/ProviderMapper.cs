@@ -60,6 +60,7 @@ internal static class ProviderMapper
                 : request.ClientSecret ?? provider.ClientSecret,
             CaCertificate = request.CaCertificate is { } pem ? Certificates(pem) : provider.CaCertificate,
             Scopes = Items("Scopes", request.Scopes, MaxItems, scope => Text("Scopes", scope)) ?? provider.Scopes,
+            AddsOfflineScope = provider.AddsOfflineScope && request.Scopes is null,
             UserClaim = Text("UserClaim", request.UserClaim ?? provider.UserClaim),
             GroupsClaim = Text("GroupsClaim", request.GroupsClaim ?? provider.GroupsClaim),
             Groups = Items("Groups", request.Groups, MaxMappings, group => new GroupMapping

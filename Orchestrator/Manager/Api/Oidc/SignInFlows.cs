@@ -134,9 +134,13 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
     private static string Digest(string text) =>
         Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
-    private bool RequestsOfflineAccess(bool offline) => offline && (provider.Scopes.IsEmpty
-        ? IsGoogle || metadata.ScopesSupported.Contains(OfflineScope)
-        : provider.Scopes.Contains(OfflineScope));
+    private bool RequestsOfflineAccess(bool offline)
+    {
+        var isOffered = metadata.ScopesSupported.Contains(OfflineScope);
+        if (provider.Scopes.IsEmpty)
+            return offline && (IsGoogle || isOffered);
+        return offline && (provider.Scopes.Contains(OfflineScope) || (provider.AddsOfflineScope && isOffered));
+    }
 
     private string[] Scopes(bool offline) =>
     [
