@@ -4,9 +4,10 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>Upgrades three managers of version 0.3 that have a domain, a pod and backups. The volumes are on host3.</summary>
+/// <summary>Upgrades three managers that have a domain, a pod and backups. The volumes are on host3.</summary>
+[TestFixture(ReleasedVersion.Third, Category = "Long"), TestFixture(ReleasedVersion.Fourth)]
 [Category("Lab"), NonParallelizable]
-internal sealed class ProductionUpgradeTests
+internal sealed class ProductionUpgradeTests(string release)
 {
     private const string Domain = "site.lab.test";
 
@@ -22,7 +23,7 @@ internal sealed class ProductionUpgradeTests
         if (Programs.Find("restic") is null)
             Assert.Ignore("needs restic");
         _cluster = await LabCluster.StartAsync(
-            ClientKind.Swarmnet, Hosts.Length, program: ReleasedVersion.Require(ReleasedVersion.Third));
+            ClientKind.Swarmnet, Hosts.Length, program: ReleasedVersion.Require(release));
         await _cluster.PromoteAllAsync();
         var password = Path.Combine(_cluster.Manager.Scratch, "password");
         await File.WriteAllTextAsync(password, "correct horse");

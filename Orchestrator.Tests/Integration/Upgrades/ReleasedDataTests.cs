@@ -8,6 +8,7 @@ namespace Orchestrator.Tests.Integration.Upgrades;
 
 /// <summary>What a released version has stored opens, whole, and then has what this version has.</summary>
 [TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second), TestFixture(ReleasedVersion.Third)]
+[TestFixture(ReleasedVersion.Fourth)]
 internal sealed class ReleasedDataTests(string release)
 {
     private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release);
@@ -15,6 +16,8 @@ internal sealed class ReleasedDataTests(string release)
     private Lab? _lab;
 
     private bool IsFirst => release == ReleasedVersion.First;
+
+    private bool HasFacts => release is not (ReleasedVersion.First or ReleasedVersion.Second);
 
     /// <summary>Services with networks change their host, so they get a lab host.</summary>
     [SetUp]
@@ -53,7 +56,7 @@ internal sealed class ReleasedDataTests(string release)
         await _daemon.Api.WaitRunningAsync("web", IsFirst ? 3 : 2);
         if (release == ReleasedVersion.Second)
             await Eventually.True("a process for each of the 9 tasks", () => _daemon.TaskProcesses().Length == 9);
-        if (release == ReleasedVersion.Third)
+        if (HasFacts)
             await CheckNodeDataAsync();
         (await _daemon.Api.UpdateAsync("web", spec => spec["Mode"]!["Replicated"]!["Replicas"] = 4)).Succeeded();
         await _daemon.Api.WaitRunningAsync("web", 4);
@@ -106,7 +109,7 @@ internal sealed class ReleasedDataTests(string release)
         Assert.That(token, Is.EqualTo((await ReadAsync("worker-token")).Trim()));
         await Eventually.Get("the network that a new cluster has", () => _daemon.Api.ReadAsync("/networks"),
             networks => networks.AsArray().Any(network => (string?)network!["Name"] == "ingress"));
-        if (release == ReleasedVersion.Third)
+        if (HasFacts)
             await CheckFactsAsync();
     }
 
