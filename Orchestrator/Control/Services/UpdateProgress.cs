@@ -1,0 +1,387 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Quotas;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Traffic;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// How the update of a service goes, forwards or back, by what became of its tasks. Nothing is counted anywhere: each
+/// slot carries its own failure along, so that the next leader sees the same.
+/// </summary>
+internal sealed class UpdateProgress
+{
+    /// <summary>
+    /// How long a task of a new template runs before other slots follow: what ends right after its start ends a few
+    /// tasks, and not all.
+    /// </summary>
+    private static readonly TimeSpan Trial = TimeSpan.FromSeconds(1);
+
+    private readonly TaskPlan _plan;
+    private readonly Service _service;
+    private readonly UpdateStatus? _status;
+    private readonly UpToDate _upToDate;
+    private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stopping;
+    private readonly bool _awaitsJob;
+
+    /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
+    private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
+    private readonly bool _hasAllCanaries;
+    private readonly RolloutRetries? _retries;
+
+    /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
+    private readonly HashSet<TaskSlot>? _slotsDuringRetry;
+    private bool? _isTried;
+    private bool? _keepsOldTasks;
+
+    /// <summary>
+    /// Null while nothing is watched: no update is under way, or one that replaces no task, or an older leader began
+    /// it.
+    /// </summary>
+    private readonly DateTimeOffset? _began;
+
+    public UpdateProgress(TaskPlan plan, Service service)
+    {
+        (_plan, _service, _status) = (plan, service, service.UpdateStatus);
+        _upToDate = new UpToDate(plan.State, service);
+        _awaitsJob = UpdateGate.Holds(plan.State, service);
+        _stopping = new(() => plan.State.TasksOf(service.Id).Values
+            .Where(task => RollingUpdate.IsStopping(plan.State, task))
+            .DistinctBy(task => task.Place).ToDictionary(task => task.Place));
+        _began = _status is { IsUnderWay: true, From: { } from } && from != service.TemplateRevision
+            ? _status.StartedAt
+            : null;
+        var isBack = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
+        Policy = (isBack ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        if (_began is { } began && RolloutRetries.AppliesTo(service))
+            _retries = new RolloutRetries(plan, service, began, Monitor);
+        if (_retries is { IsRetrying: true })
+            _slotsDuringRetry = [.. NewSlots().Select(task => task.Place)];
+        if (!CanaryAnalysis.Applies(service))
+            return;
+        _canaries = plan.Wanted.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.Place);
+        _hasAllCanaries = RoomForCanary <= 0;
+    }
+
+    public UpdatePolicy Policy { get; }
+
+    private TimeSpan Monitor => Policy.Monitor ?? Defaults.UpdateMonitor;
+
+    /// <summary>
+    /// It is wanted, but another task is to take its slot: of the newest template, or on another node.
+    /// </summary>
+    public bool IsLeaving(ServiceTask task) =>
+        IsOutdated(task) || task is { Run: 0, Eviction.Gentle: true };
+
+    /// <summary>
+    /// While an update is paused, what runs stays; so does what a job has begun, and what has no other node to go to.
+    /// </summary>
+    public bool IsOutdated(ServiceTask task) =>
+        task.Run == 0 && _status is not { IsPaused: true } && !_awaitsJob && !_upToDate.Is(task)
+        && !IsHeld(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
+
+    /// <summary>While a slot is retried, the remaining old tasks are restarted and moved as in a pause.</summary>
+    private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.Place) == false;
+
+    /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
+    public bool AwaitsProof(ServiceTask old, ServiceTask successor) =>
+        _retries is not null && IsOutdated(old) && !StopsFirst(old) && _retries.IsUnproven(successor);
+
+    /// <summary>The old task is restarted although it has a successor, which may be retried for minutes.</summary>
+    public bool OutlastsRetry(ServiceTask old, ServiceTask successor) =>
+        _slotsDuringRetry is not null && AwaitsProof(old, successor);
+
+    /// <summary>
+    /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
+    /// canary without a node may need the resources of the task beside it.
+    /// </summary>
+    private bool AwaitsAnalysis(ServiceTask task) => _canaries is not null && (_canaries.Contains(task.Place)
+        ? CanRunBesideCanary(task) && !_canaries[task.Place].All(HeldResources.IsRefused)
+        : _hasAllCanaries);
+
+    /// <summary>The tasks that take over from those that are leaving, by <see cref="SlotOf"/>, as of now.</summary>
+    public Dictionary<TaskSlot, ServiceTask> Successors()
+    {
+        var successors = new Dictionary<TaskSlot, ServiceTask>();
+        foreach (var task in _plan.Wanted)
+            if (!IsLeaving(task))
+                successors.TryAdd(SlotOf(task), task);
+        return successors;
+    }
+
+    /// <inheritdoc cref="WritableMounts.NeedSingleWriter(TaskTemplate, UpdateOrder?)"/>
+    public bool IsSingleWriter(ServiceTask task) =>
+        WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
+
+    public StopPurpose PurposeOf(ServiceTask leaving) =>
+        IsOutdated(leaving) ? StopPurpose.Update : StopPurpose.Eviction;
+
+    /// <summary>The two of a slot never run together.</summary>
+    public bool StopsFirst(ServiceTask leaving) => Exclusiveness.IsOnePerSlot(_service.Spec)
+        || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
+        || IsSingleWriter(leaving)
+        || (!StaysBesideCanary(leaving) && UpdateOrder.StopFirst
+            == (Policy.Order ?? (IsOutdated(leaving) ? DefaultOrder.Of(_service.Spec) : UpdateOrder.StartFirst)));
+
+    /// <summary>
+    /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,
+    /// to serve the other requests and to be compared with, even if the service is scaled up meanwhile.
+    /// </summary>
+    public bool StaysBesideCanary(ServiceTask task) => task.Eviction is null && CanRunBesideCanary(task);
+
+    private bool CanRunBesideCanary(ServiceTask task) =>
+        KeepsOldTasks && task.Revision != _service.TemplateRevision && !IsSingleWriter(task)
+        && !Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(task));
+
+    /// <summary>
+    /// The key that matches a task with its replacement; it is never stored. A canary beside an old task has a
+    /// negative slot number of its own, so that neither counts as the other's replacement.
+    /// </summary>
+    public TaskSlot SlotOf(ServiceTask task) =>
+        KeepsOldTasks && task.Revision == _service.TemplateRevision
+        && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null })
+        && _plan.Wanted.Any(other => other.Place == task.Place && CanRunBesideCanary(other) && !IsOutdated(other))
+            ? task.Place with { Number = ~task.Slot }
+            : task.Place;
+
+    /// <summary>Of two old tasks in a slot, this one stays: the other is the canary of an overtaken update.</summary>
+    public bool IsProven(ServiceTask task) => CanarySplit.IsCanaryStage(_service)
+        && CanarySplit.IsRequested(_service.Spec) && task.Revision == _status!.From;
+
+    private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
+        && CanarySplit.IsRequested(_service.Spec) && !Exclusiveness.IsOnePerSlot(_service.Spec)
+        && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
+
+    /// <summary>
+    /// The template of a task in the place of another one, or in a new slot. While an update is paused the one that
+    /// failed is given to nobody, and who had it goes back.
+    /// </summary>
+    public ulong TemplateFor(ServiceTask? replaced) => _status switch
+    {
+        _ when replaced is { Run: > 0 } =>
+            _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision,
+        _ when replaced is not null && WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Is(replaced)
+            && !HasFailedNow(replaced) => IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision,
+        { From: { } before } when _awaitsJob || _slotsDuringRetry is not null => replaced?.Revision ?? before,
+        { State: UpdateState.Paused, From: { } before } when replaced is null || HasFailedNow(replaced) => before,
+        { State: UpdateState.Updating, Canary: > 0, From: { } before } when replaced is null => before,
+        { State: UpdateState.Updating, Canary: > 0 } when replaced is not null => replaced.Revision,
+        { IsPaused: true } when replaced is not null => replaced.Revision,
+        _ => _service.TemplateRevision,
+    };
+
+    /// <summary>A crash or a backup does not delete a pod, unlike an eviction or the loss of its node.</summary>
+    private bool IsRestartOfPod(ServiceTask task) => VolumeHolds.HasStopped(_plan.State, task)
+        || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
+
+    /// <summary>Of the task that takes the place of one that is leaving.</summary>
+    public ulong TemplateOfSuccessor(ServiceTask leaving) =>
+        IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
+
+    /// <summary>It may wait for a lower slot, whose update must therefore not wait for it.</summary>
+    public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
+
+    /// <summary>Its slot is not through yet: the next one waits for it.</summary>
+    public bool IsMoving(ServiceTask task)
+    {
+        if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
+            || Restarts.IsLast(_plan.State, task) || AwaitsTurn(task))
+            return false;
+        if (!task.Status.Serves || _retries?.IsUnproven(task) == true)
+            return true;
+        var rest = Policy.Delay >= Trial || IsTried ? Policy.Delay : Trial;
+        return IsNew(task) && task.RunningSince + rest is { } rested && IsAhead(rested);
+    }
+
+    /// <summary>
+    /// A task of the new template has run for a while; or there is nothing to try, or nobody to look.
+    /// </summary>
+    private bool IsTried => _isTried ??= _status is not { State: UpdateState.Updating } || Monitor < Trial
+        || _plan.Wanted.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
+            && task.Status.Serves && task.RunningSince + Trial <= _plan.Now);
+
+    private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
+        && (task.Status.State is TaskState.Failed or TaskState.Rejected || IsGivenUp(task));
+
+    /// <summary>
+    /// The update has failed, and the task that it made does not run: what worked gets its slot back.
+    /// </summary>
+    public bool IsGivenUp(ServiceTask task) =>
+        _status is { State: UpdateState.Paused, HasFailed: true, From: not null }
+        && task.Revision == _service.TemplateRevision
+        && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
+        && !_plan.Wanted.Any(other => other.Id != task.Id && other.Place == task.Place);
+
+    /// <summary>Its only node takes no task of the newest template.</summary>
+    private bool IsHeld(ServiceTask task) => NodeFitness.IsHeld(_plan.State, task)
+        || (task.OnlyNode is { } only
+            && PlacementFit.ReasonAgainst(_plan.State.Node(only)!, _service.Spec) is not null);
+
+    /// <summary>When a new task failed in the slot, this one or one before it; null when none did.</summary>
+    public DateTimeOffset? FailureAt(ServiceTask task)
+    {
+        if (_began is null || task.Revision != _service.TemplateRevision)
+            return null;
+        if (_retries?.FirstFailure(task) is { } first)
+            return _retries.IsExhausted(task, first) ? first : null;
+        // A task that was created before the update was resumed is waited for as well.
+        if ((IsNew(task) || !task.Status.State.IsTerminal()) && HasFailed(task))
+            return task.Meta.UpdatedAt;
+        return task.Restart?.UpdateFailedAt is { } before && before >= _began ? before : null;
+    }
+
+    /// <summary>The <see cref="RestartRecord.UpdateFailedAt"/> of the task's replacement.</summary>
+    public DateTimeOffset? FailureToRecord(ServiceTask task) => _retries?.FirstFailure(task) ?? FailureAt(task);
+
+    /// <summary>What becomes of the service when more failed than its policy bears; else nothing.</summary>
+    public ImmutableArray<Change> Failure()
+    {
+        if (_began is null || Policy.FailureAction == FailureAction.Continue)
+            return [];
+        var failed = Failed();
+        if (failed.Length == 0 || failed.Length <= Policy.MaxFailureRatio * _status!.Slots)
+            return [];
+        var culprit = LastOf(failed);
+        var why = $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}";
+        if (_status.State == UpdateState.RollbackStarted)
+            return [Becomes(_status with { State = UpdateState.RollbackPaused, Message = $"rollback paused {why}" })];
+        if (Policy.FailureAction == FailureAction.Rollback
+            && Revisions.Back(_plan.State, _service, $"update rolled back {why}", _plan.Now) is { IsEmpty: false } back)
+            return back;
+        return
+        [
+            Becomes(_status with
+            {
+                State = UpdateState.Paused, HasFailed = true, Message = $"update paused {why}",
+            }),
+        ];
+    }
+
+    /// <summary>One task for each slot in which a new one has failed.</summary>
+    private ServiceTask[] Failed() =>
+        [.. _plan.Wanted.Where(task => FailureAt(task) is not null).DistinctBy(task => task.Place)];
+
+    private ServiceTask LastOf(ServiceTask[] failed)
+    {
+        var task = failed.MaxBy(FailureAt)!;
+        if (HasFailed(task) || task.Status.Restarts > 0 || task.Restart?.UpdateFailedAt is null)
+            return task;
+        return _plan.Find(task.Restart.Replaces) ?? task;
+    }
+
+    /// <summary>Slots that may get their new task before somebody has said that the first ones do well.</summary>
+    public long RoomForCanary => _status is { IsUnderWay: true, Canary: > 0 and var most }
+        ? most - NewSlots().Count
+        : long.MaxValue;
+
+    /// <summary>Its first tasks have run for as long as they are watched, and others are to wait.</summary>
+    private bool IsCanaryDone => _status is { IsUnderWay: true, Canary: > 0 } && NewSlots() is var slots
+        && slots.Count >= CanaryCount && slots.All(task => task.Status.Serves
+            && task.RunningSince + Monitor is { } watched && !IsAhead(watched));
+
+    private int CanaryCount => KeepsOldTasks ? Math.Min(SlotCount, _status!.Canary) : _status!.Canary;
+
+    private int SlotCount => _plan.Wanted.DistinctBy(task => task.Place).Count();
+
+    /// <summary>Includes the canaries from before a resumption, which would otherwise add to their number.</summary>
+    private List<ServiceTask> NewSlots() => _began is null ? [] : [.. _plan.Wanted
+        .Where(task => task.Revision == _service.TemplateRevision).DistinctBy(task => task.Place)];
+
+    /// <summary>Says that the update has come to its end; null while it has not, or there is nothing to say.</summary>
+    public Change? End()
+    {
+        if (_status is not { IsUnderWay: true })
+            return null;
+        if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
+            return null;
+        if (_retries is { IsRetrying: true })
+            return null;
+        var isUnverified = _plan.State.AwaitsVerification(_service);
+        if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
+            return null; // the autoscaler starts a task
+        // Who was to follow has failed, and the update was to go on all the same.
+        var failed = Failed();
+        var stuck = Successors().Values.Where(task => Restarts.IsLast(_plan.State, task)).Concat(failed)
+            .Select(task => task.Place).ToHashSet();
+        if (_plan.Wanted.Any(task => IsOnItsWay(task) && !stuck.Contains(task.Place)))
+            return IsCanaryDone
+                ? Becomes(_status with
+                {
+                    State = UpdateState.Paused,
+                    Message = $"{CanaryCount} of {_plan.Wanted.Length} tasks run the "
+                        + "new template, the others are waiting for promotion: swarmnet service promote "
+                        + $"{_service.Spec.Name}{Namespaces.Flag(_service.Namespace)}, or abort",
+                })
+                : null;
+        var watched = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
+        if (watched is { } until && IsAhead(until))
+            return null;
+        var (state, message) = _status.State == UpdateState.Updating
+            ? (UpdateState.Completed, "update completed")
+            : (UpdateState.RollbackCompleted, "rollback completed");
+        // A failed update has no way back any more; why it failed is still to be read.
+        var why = _service.PreviousRevision is null && _status.Message != Revisions.AskedFor ? $": {_status.Message}"
+            : failed.Length > 0 ? $", but {failed.Length} of its tasks failed, the last one{Reason(LastOf(failed))}"
+            : _status.Message.StartsWith(CanaryAnalysis.PromotedPrefix, StringComparison.Ordinal)
+                ? $": {_status.Message}"
+            : "";
+        if (isUnverified)
+            why = ", but was not verified: the namespace's quota allows no task";
+        return Becomes(_status with { State = state, CompletedAt = _plan.Now, Message = message + why });
+    }
+
+    /// <summary>Made by this update, or since it began.</summary>
+    private bool IsNew(ServiceTask task) => _began is { } began && task.Meta.CreatedAt >= began;
+
+    private bool HasFailed(ServiceTask task)
+    {
+        if (task.Status.Serves || task.Status.State == TaskState.Orphaned)
+            return false;
+        // A pod that restarts in place never ends.
+        if (task is { Status.Restarts: > 0, Suspension: null } && !(task.Meta.UpdatedAt - task.RunningSince >= Monitor))
+            return true;
+        if (task.Status.State.IsTerminal())
+            return !(task.Meta.UpdatedAt - task.RunningSince >= Monitor)
+                && !(task.Status.State == TaskState.Complete && Restarts.IsLast(_plan.State, task));
+        // A prepared task waits for the managers' word, which comes when the one before it has stopped.
+        if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
+            return _stopping.Value.TryGetValue(task.Place, out var former) && !IsAhead(former.Meta.UpdatedAt
+                + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
+                + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+        var start = task.Status.State == TaskState.Running ? task.Meta.UpdatedAt // since then it is not ready
+            : _plan.IsOrdered && OrderedStart.IsFirst(task) ? task.Meta.UpdatedAt // not its wait for lower slots
+            : task.Restart is { } restart && restart.NotBefore > task.Meta.CreatedAt ? restart.NotBefore
+            : task.Meta.CreatedAt;
+        return !IsAhead((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+    }
+
+    private string Reason(ServiceTask task) => task.Status switch
+    {
+        { Error.Length: > 0 } status => $": {status.Error}",
+        { State: TaskState.Ready } when _stopping.Value.TryGetValue(task.Place, out var former) =>
+            $": task {former.Id}, which it replaces, has not stopped",
+        { State: < TaskState.Running } => ": it did not start in time",
+        _ => "",
+    };
+
+    /// <summary>A task that has ended is through with it only when no other one follows.</summary>
+    private bool IsOnItsWay(ServiceTask task) =>
+        !IsHeld(task)
+        && (!_upToDate.Is(task)
+            || (!task.Status.Serves && !Restarts.IsLast(_plan.State, task)));
+
+    private bool IsAhead(DateTimeOffset moment)
+    {
+        if (moment <= _plan.Now)
+            return false;
+        _plan.WakeAt(moment);
+        return true;
+    }
+
+    private Change Becomes(UpdateStatus status) =>
+        Change.Update(_service with { Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = status });
+}
