@@ -1,0 +1,73 @@
+using static Orchestrator.Control.Safety.BudgetRule;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>How a stop treats <c>--max-unavailable</c> and disruption budgets.</summary>
+internal enum BudgetRule
+{
+    Ignored,
+
+    /// <summary>Other tasks are chosen if there are any.</summary>
+    Preferred,
+
+    /// <summary>A budget of 0 counts as 1. Otherwise the change could never be made.</summary>
+    AtLeastOne,
+
+    Strict,
+}
+
+/// <summary>What paces the stops of a service without a budget, and those of members written as services.</summary>
+internal enum Pace
+{
+    None,
+
+    /// <summary>The parallelism of the service's updates.</summary>
+    Parallelism,
+
+    /// <summary>All other replicas must be ready. The stop repairs nothing, so it also spares a starting task.
+    /// </summary>
+    OneByOne,
+}
+
+/// <param name="WaitsForRestore">a task that reads a dump keeps running</param>
+/// <param name="PrimaryLast">the primary stops after the standbys that stop too</param>
+/// <param name="IsFailure">the end counts against restart attempts, backoff limits and updates</param>
+internal readonly record struct StopRule(
+    BudgetRule Budget = Ignored, Pace Pace = Pace.None, bool WaitsForRestore = false, bool PrimaryLast = false,
+    bool IsFailure = false)
+{
+    public bool MayWait => Budget >= AtLeastOne || Pace != Pace.None || WaitsForRestore || PrimaryLast;
+}
+
+/// <summary>The one table of what each cause of a stop respects.</summary>
+internal static class StopRules
+{
+    public static StopRule Of(StopCause cause) => cause switch
+    {
+        StopCause.Update => new(AtLeastOne, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.Constraints => new(AtLeastOne, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.Drain => new(Strict, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.Rebalancing => new(Strict, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.VolumeCopy => new(Strict, Pace.OneByOne, WaitsForRestore: true),
+        // A restored member of a database may not become ready before the others are restored.
+        StopCause.Restore => new(AtLeastOne, WaitsForRestore: true),
+        StopCause.Capacity => new(AtLeastOne, WaitsForRestore: true),
+        // As in Kubernetes, a priority overrides a budget only if there are no other victims.
+        StopCause.Preemption => new(Preferred, WaitsForRestore: true),
+
+        // The kernel would kill a task otherwise.
+        StopCause.MemoryPressure => new(WaitsForRestore: true),
+        // The user has named these tasks, or their slots are no longer wanted.
+        StopCause.Deletion or StopCause.ScaleDown or StopCause.Removal => new(WaitsForRestore: true),
+        StopCause.Duplicate => new(WaitsForRestore: true),
+
+        // Waiting would keep nothing available.
+        StopCause.NodeLost or StopCause.RunEnded or StopCause.OwnerStopped or StopCause.VolumeSwitch => new(),
+        // Each further write would be lost.
+        StopCause.OutdatedCopy => new(),
+        StopCause.ForcedDrain => new(),
+
+        StopCause.Exited => new(IsFailure: true),
+        StopCause.HostEvent or StopCause.Unknown => new(),
+    };
+}

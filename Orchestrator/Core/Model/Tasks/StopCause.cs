@@ -1,0 +1,68 @@
+namespace Orchestrator.Core.Model;
+
+/// <summary>Why a task stops. The managers' table of stop rules says what each cause waits for.</summary>
+public enum StopCause
+{
+    /// <summary>Version 0.4 or earlier stored only a text, which names no cause that a decision needs.</summary>
+    Unknown = 0,
+
+    /// <summary>The task ended by itself, or failed a probe.</summary>
+    Exited = 1,
+
+    /// <summary>The host or its engine ended the task, for example in a reboot.</summary>
+    HostEvent = 2,
+
+    /// <summary>The node is down or was removed.</summary>
+    NodeLost = 3,
+
+    /// <summary>An update, a rollback or the rotation of a secret.</summary>
+    Update = 4,
+
+    Drain = 5,
+
+    /// <summary>The drain's deadline has passed, or the task is a job or a global task without protected data.
+    /// </summary>
+    ForcedDrain = 6,
+
+    Rebalancing = 7,
+
+    /// <summary>The node no longer meets the task's constraints.</summary>
+    Constraints = 8,
+
+    /// <summary>The node no longer has the resources that its tasks have reserved.</summary>
+    Capacity = 9,
+
+    /// <summary>For a task of higher priority, or for a queue's guarantee.</summary>
+    Preemption = 10,
+
+    MemoryPressure = 11,
+
+    ScaleDown = 12,
+
+    /// <summary>The service was removed.</summary>
+    Removal = 13,
+
+    /// <summary>A user deleted the pod.</summary>
+    Deletion = 14,
+
+    /// <summary>Another task fills the slot.</summary>
+    Duplicate = 15,
+
+    /// <summary>The job's run no longer needs the task.</summary>
+    RunEnded = 16,
+
+    /// <summary>The task whose network or volumes it shares has stopped.</summary>
+    OwnerStopped = 17,
+
+    /// <summary>A backup or a move of its volume.</summary>
+    VolumeCopy = 18,
+
+    /// <summary>A restore of its volume.</summary>
+    Restore = 19,
+
+    /// <summary>A move or restore has already taken the task out of service, and now needs a new container.</summary>
+    VolumeSwitch = 20,
+
+    /// <summary>Its copy of a volume is no longer the current one.</summary>
+    OutdatedCopy = 21,
+}
