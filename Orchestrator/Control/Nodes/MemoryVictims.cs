@@ -1,6 +1,7 @@
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
 
@@ -63,18 +64,11 @@ internal static class MemoryVictims
             || !Dependencies.Of(state.SpecOf(task)).IsEmpty || context.Usage.Of(task) is null)
             return null;
         ServiceTask[] group = [task, .. SharedTasks.FollowersOf(task, state).Where(SharedTasks.IsStaying)];
-        return group.Any(member => IsBoundToNode(state, member)) ? null : new Victim(
+        return group.Any(member => member.OnlyNode is not null || LocalData.Has(state, member)) ? null : new Victim(
             task, Occupant.Of(state, task).Level,
             group.Sum(member => (long)(context.Usage.Of(member)?.Rates.Memory ?? 0)),
             group.Sum(member => state.SpecOf(member).Template.TotalReservations()?.MemoryBytes ?? 0));
     }
-
-    /// <summary>Its replacement would wait for this node, or start elsewhere without its data.</summary>
-    private static bool IsBoundToNode(StateSnapshot state, ServiceTask task) => task.OnlyNode is not null
-        || state.SpecOf(task).Template.AllMounts().Any(mount => mount.Type == MountType.Bind
-            ? !mount.ReadOnly
-            : mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()
-                && !VolumeDrivers.IsRemote(mount.Volume?.Driver));
 
     /// <summary>A predecessor that is no longer in the task history may have been evicted.</summary>
     private static bool IsInCooldown(ReconcileContext context, ServiceTask task) =>

@@ -86,9 +86,8 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     }
 
     /// <summary>Its replacement could not run elsewhere, or only without its data.</summary>
-    private static bool IsBoundToNode(Occupant occupant) => occupant.Holder.OnlyNode is not null
-        || occupant.Spec.Template.AllMounts().Any(mount => VolumeMounts.IsLocal(mount)
-            || mount is { Type: MountType.Bind, ReadOnly: false });
+    private bool IsBoundToNode(Occupant occupant) =>
+        occupant.Holder.OnlyNode is not null || LocalData.Has(state, occupant.Holder);
 
     /// <summary>The unit frees a resource that the claimant still lacks.</summary>
     private static bool Helps(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)

@@ -54,7 +54,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
 
     private bool IsBound(ServiceTask task, NodeId node, SpecialNodes group) =>
         task.OnlyNode is not null || !group.Request.Dependencies.IsEmpty
-        || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)));
+        || LocalData.KindOn(state, task, node) == LocalDataKind.Bound;
 
     private bool HasAlternative(SpecialNodes group)
     {

@@ -24,10 +24,8 @@ internal static class VolumeFailover
             : IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
 
     /// <summary>The task's volumes or bound paths allow its replacement on no other node.</summary>
-    public static bool IsPinned(StateSnapshot state, ServiceTask task) => task.NodeId is { } node
-        && (VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)))
-            || PathHomes.Of(state, state.SpecOf(task))?.NodeId == node)
-        && Of(state, task.ServiceId) == FailoverPolicy.Never;
+    public static bool IsPinned(StateSnapshot state, ServiceTask task) =>
+        LocalData.KindOf(state, task) == LocalDataKind.Bound && Of(state, task.ServiceId) == FailoverPolicy.Never;
 
     public static bool IsClusterDefault(StateSnapshot state) => state.Level < Formats.Volumes
         || ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels);

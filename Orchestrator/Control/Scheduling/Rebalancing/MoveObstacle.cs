@@ -33,21 +33,16 @@ internal static class MoveObstacle
     /// <returns>which tasks do; null when none does</returns>
     private static string? KeepsLocalData(StateSnapshot state, Service service)
     {
-        if (HasLocalData(service.Spec.Template))
+        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
+        if (tasks.Exists(UsesItsNode))
             return "its tasks";
-        var followers = state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state));
-        return followers.Any(follower => HasLocalData(state.SpecOf(follower).Template))
+        return tasks.SelectMany(task => SharedTasks.FollowersOf(task, state)).Any(UsesItsNode)
             ? "tasks that share its network or volumes"
             : null;
-    }
 
-    private static bool HasLocalData(TaskTemplate template) => template.AllMounts().Any(mount => mount.Type switch
-    {
-        MountType.Bind => true,
-        MountType.Volume =>
-            mount.Source.Length > 0 && !mount.IsScratch() && !VolumeDrivers.IsRemote(mount.Volume?.Driver),
-        MountType.Tmpfs => false,
-    });
+        // Nothing forces this move, so it does not assume that other nodes have the same host files.
+        bool UsesItsNode(ServiceTask task) => LocalData.KindOf(state, task) >= LocalDataKind.HostFiles;
+    }
 
     private static string? Unrest(StateSnapshot state, Service service)
     {

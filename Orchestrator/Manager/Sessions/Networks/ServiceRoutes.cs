@@ -139,7 +139,7 @@ internal sealed record ServiceRoutes
             && task.NodeId is { } id && state.Node(id) is { } node
         && (RouteChanges.IsReached(node) || (RouteChanges.MayCarryTraffic(node)
             && ((isLastResort && Serves(task)) || task.Status.IsPrimary
-                || (IsWanted(task) && HasData(state, task, node)))))
+                || (IsWanted(task) && IsStateful(state, task)))))
             ? new RoutedTask
             {
                 Id = task.Id,
@@ -171,10 +171,12 @@ internal sealed record ServiceRoutes
         Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsWanted = false, IsTakingOver = false,
     };
 
-    /// <summary>Other replicas are no substitute for such a task: its peers need its name and its route.</summary>
-    private static bool HasData(StateSnapshot state, ServiceTask task, Node node) =>
-        WritableMounts.Of(state.SpecOf(task).Template).Any()
-        || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(node));
+    /// <summary>
+    /// It has local data, or writes to shared storage. Other replicas are no substitute for such a task: its peers need
+    /// its name and its route.
+    /// </summary>
+    private static bool IsStateful(StateSnapshot state, ServiceTask task) =>
+        LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
 
     /// <summary>
     /// Published ports and proxies use the first address, which must be on the interface that replies leave by:

@@ -1,0 +1,47 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>What a task mounts from its node's disk. A later member outranks an earlier one.</summary>
+internal enum LocalDataKind
+{
+    None,
+
+    /// <summary>Only read-only host paths without a home node, such as <c>/etc/localtime</c>.</summary>
+    HostFiles,
+
+    /// <summary>Data that the cluster does not track. A replacement may start elsewhere without it.</summary>
+    Unbound,
+
+    /// <summary>A local volume, or a project path that is bound to the node, even a read-only one.</summary>
+    Bound,
+}
+
+/// <summary>The definition of "this task has local data". Pure.</summary>
+internal static class LocalData
+{
+    /// <summary>The task's replacement would wait for its node, or start elsewhere without the data.</summary>
+    public static bool Has(StateSnapshot state, ServiceTask task) => KindOf(state, task) >= LocalDataKind.Unbound;
+
+    public static LocalDataKind KindOf(StateSnapshot state, ServiceTask task) => KindOn(state, task, task.NodeId);
+
+    /// <param name="node">null for a task without a node, which is never bound</param>
+    public static LocalDataKind KindOn(StateSnapshot state, ServiceTask task, NodeId? node)
+    {
+        var spec = state.SpecOf(task);
+        if (!spec.Template.HasMounts())
+            return LocalDataKind.None;
+        if (node is { } id && (PathHomes.Of(state, spec)?.NodeId == id
+            || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(id)))))
+            return LocalDataKind.Bound;
+        return spec.Template.AllMounts().Max(KindOf);
+    }
+
+    private static LocalDataKind KindOf(Mount mount) => mount.Type switch
+    {
+        MountType.Bind => mount.ReadOnly ? LocalDataKind.HostFiles : LocalDataKind.Unbound,
+        MountType.Volume when mount.Source.Length == 0 || mount.IsScratch() => LocalDataKind.None,
+        MountType.Volume => VolumeDrivers.IsRemote(mount.Volume?.Driver) ? LocalDataKind.None : LocalDataKind.Unbound,
+        MountType.Tmpfs => LocalDataKind.None,
+    };
+}
