@@ -90,6 +90,19 @@ public sealed class ExistingObjectTests
         string PasswordFor(string image) => RegistryCredentials.Read(PullCredentials.For(cluster.State, cluster.Service("shop_web"), image))?.Password ?? "";
     }
 
+    [TestCase("delete -f -")]
+    [TestCase("stack rm -d applied")]
+    [TestCase("delete secret login", "delete deployment web")]
+    public async Task A_pull_secret_is_removed_with_its_workload(params string[] commands)
+    {
+        var manifests = Secret("login", ".dockerconfigjson: '{}'") + "type: kubernetes.io/dockerconfigjson\n---\n"
+            + Deployment("web", pod: "imagePullSecrets: [{ name: login }]");
+        await cluster.ApplyAsync(manifests);
+        foreach (var command in commands)
+            await cluster.OkAsync(command, manifests);
+        Assert.That(cluster.State.Secrets, Is.Empty);
+    }
+
     [Test]
     public async Task An_Ingress_uses_an_applied_certificate()
     {

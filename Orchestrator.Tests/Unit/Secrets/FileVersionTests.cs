@@ -116,7 +116,7 @@ public sealed class FileVersionTests
             life.RunAgents(share: 0.7);
             foreach (var revision in life.State.Revisions.Values)
                 Assert.That(ServiceFiles.Of(life.State, revision.Spec).Count(), Is.EqualTo(1), $"step {step}: {revision.Key}");
-            var named = life.State.Revisions.Values.SelectMany(revision => ServiceFiles.NamedBy(revision.Spec)).Select(one => one.Id);
+            var named = life.State.Revisions.Values.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(one => one.Id);
             Assert.That(life.State.Secrets.Values.OrderByDescending(secret => secret.Number).Skip(5).Select(secret => secret.Id),
                 Is.SubsetOf(named.ToHashSet()), $"step {step}: older ones are there for a revision only");
         }

@@ -81,5 +81,5 @@ internal static class ServiceReach
         state.TasksOf(service.Id).Values.Where(task => !task.Status.State.IsTerminal());
 
     private static IEnumerable<string> SourceNames(StateSnapshot state, Service service) =>
-        SpecsInUse(state, service).SelectMany(spec => Dependencies.Of(spec)).Select(dependency => dependency.Service);
+        SpecsInUse(state, service).SelectMany(spec => SpecReferences.Of(spec, ReferenceKind.SharedService));
 }

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Images;
 
@@ -20,10 +19,10 @@ internal static class PullCredentials
         var stored = service.RegistryAuth.Length == 0 || IsCopy(service.RegistryAuth)
             ? ""
             : RegistryCredentials.HeaderForAny(images, service.RegistryAuth);
-        if (stored is not ("" or RegistryCredentials.None)
-            || !service.Spec.Labels.TryGetValue(WorkloadLabels.PullSecrets, out var names))
+        var names = SpecReferences.Of(service.Spec, ReferenceKind.PullSecret);
+        if (stored is not ("" or RegistryCredentials.None) || !names.Any())
             return stored;
-        var secrets = names.Split(',').Take(MaxSecrets).Select(state.In(service.Namespace).SecretNamed)
+        var secrets = names.Take(MaxSecrets).Select(state.In(service.Namespace).SecretNamed)
             .OfType<Secret>().Where(secret => secret.Data.Length <= MaxSecretBytes).ToArray();
         return images.SelectMany(image => secrets.Select(secret => Find(secret, image)))
             .FirstOrDefault(found => found is not null)?.ToHeader() ?? stored;

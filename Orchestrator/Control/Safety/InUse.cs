@@ -1,14 +1,13 @@
 using Orchestrator.Control.Gateway;
-using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
 /// The definition of "in use", which every removal and prune consults. An object is in use if a spec of
-/// <see cref="SpecsOf"/> names it, whether or not a task runs. Pure; one instance for each decision.
+/// <see cref="SpecsOf"/> refers to it (<see cref="SpecReferences"/>), whether or not a task runs. Pure; one instance
+/// for each decision.
 /// </summary>
 /// <param name="state">a namespace's view finds only that namespace's users</param>
 internal sealed class InUse(StateSnapshot state)
@@ -24,7 +23,7 @@ internal sealed class InUse(StateSnapshot state)
 
     private ILookup<string, Service> ByNetwork => field ??= (
         from use in Specs
-        from network in use.Spec.Template.Networks.Select(one => one.Network)
+        from network in SpecReferences.Of(use.Spec, ReferenceKind.Network)
             .Union(state.NetworksOf(use.Spec).Select(one => one.Key))
         select (network, use.Service)).ToLookup(use => use.network, use => use.Service);
 
@@ -48,12 +47,8 @@ internal sealed class InUse(StateSnapshot state)
             .Prepend(service.Spec);
     }
 
-    /// <summary>The services that need this version of a secret or config, for a container or a domain.</summary>
-    public IEnumerable<Service> ServicesOf(TaskFile file) => Specs
-        .Where(use => ServiceFiles.NamedBy(use.Spec).Any(one => one.Id == file.Id)
-            || IsNamed(file, use.Spec.Namespace, GatewayOptions.SecretsOf(use.Spec))
-            || (file is Config { IsReplaced: false } && file.Namespace == use.Spec.Namespace
-                && GatewayOptions.ConfigsOf(use.Spec.Labels).Contains(file.Name, StringComparer.OrdinalIgnoreCase)))
+    /// <summary>The services that need this version of a secret or config.</summary>
+    public IEnumerable<Service> ServicesOf(TaskFile file) => Specs.Where(use => SpecReferences.Include(use.Spec, file))
         .Select(use => use.Service).DistinctBy(service => service.Id);
 
     public IEnumerable<Service> ServicesOf(NetworkId network) =>
@@ -94,13 +89,13 @@ internal sealed class InUse(StateSnapshot state)
         var keys = expiring.Select(revision => revision.Key).ToHashSet(StringComparer.Ordinal);
         var ofStacks = state.All(StoredKinds.StackRevisions).Values.Where(revision => !keys.Contains(revision.Key));
         return state.Revisions.Values.Where(revision => !keys.Contains(revision.Key))
-            .SelectMany(revision => ServiceFiles.NamedBy(revision.Spec)).Select(file => file.Id)
+            .SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(file => file.Id)
             .Concat(ofStacks.SelectMany(FilesOf));
     }
 
     /// <summary>The versions of secrets and configs that a rollback to this revision may need.</summary>
     public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)
-        .Concat(revision.Services.SelectMany(service => ServiceFiles.NamedBy(service.Spec)).Select(file => file.Id));
+        .Concat(revision.Services.SelectMany(one => SpecReferences.FilesOf(one.Spec)).Select(file => file.Id));
 
     /// <summary>Only a user starts such a service again. Idle and scheduled services start by themselves.</summary>
     private bool IsScaledToZero(Service service) =>
@@ -110,7 +105,7 @@ internal sealed class InUse(StateSnapshot state)
         state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(one => one.Spec));
 
     private static IEnumerable<UsedImage> ImagesOf(ServiceSpec spec, bool isForRollback) =>
-        spec.Template.AllImages().Select(image => new UsedImage
+        SpecReferences.Of(spec, ReferenceKind.Image).Select(image => new UsedImage
         {
             Image = image, Service = Namespaces.Qualify(spec.Namespace, spec.Name), IsForRollback = isForRollback,
         });

@@ -46,7 +46,7 @@ internal static class FileVersions
         StateSnapshot state, Service service, TaskFile[] older, FileId next, DateTimeOffset now)
     {
         // Addresses and ports are none of a file's business: they stay, and nothing can refuse this.
-        return ServiceFiles.NamedBy(service.Spec).Any(Follows)
+        return SpecReferences.FilesOf(service.Spec).Any(Follows)
             ? Revisions.Next(state, service, service with
             {
                 Spec = ServiceFiles.With(service.Spec, one => Follows(one) ? one with { Id = next } : one),
@@ -62,7 +62,7 @@ internal static class FileVersions
 
     /// <summary>Deletes of older versions to which only these revisions led.</summary>
     public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> gone) =>
-        Expired(state, gone.SelectMany(revision => ServiceFiles.NamedBy(revision.Spec)).Select(one => one.Id), gone);
+        Expired(state, gone.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(one => one.Id), gone);
 
     /// <param name="released">the versions that the deleted revisions name</param>
     /// <param name="gone">revisions of services or stacks</param>

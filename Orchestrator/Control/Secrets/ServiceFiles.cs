@@ -6,9 +6,6 @@ namespace Orchestrator.Control.Secrets;
 /// <summary>The secrets and configs that a service names. Pure.</summary>
 public static class ServiceFiles
 {
-    public static IEnumerable<FileReference> NamedBy(ServiceSpec spec) =>
-        spec.Template.AllSecrets().Concat(spec.Template.AllConfigs());
-
     public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
         state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
 

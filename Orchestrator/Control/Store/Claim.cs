@@ -32,6 +32,10 @@ public static class Claim
     /// <param name="space">as stored</param>
     public static string OnSource(string space, string nameOrId) => $"source/{space}/{nameOrId.ToLowerInvariant()}/";
 
+    /// <summary>The prefix of the claims that lead to the services and revisions that wait for this one.</summary>
+    /// <inheritdoc cref="OnSource"/>
+    public static string OnAwaited(string space, string nameOrId) => $"awaited/{space}/{nameOrId.ToLowerInvariant()}/";
+
     /// <summary>The prefix of the claims that lead to the services with a role probe on this network.</summary>
     public static string OnPrimaries(NetworkId network) => $"primary/{network.Value}/";
 
@@ -47,9 +51,6 @@ public static class Claim
         CustomRole role => OnRole(role.Name),
         _ => null,
     };
-
-    /// <summary>A service keeps its networks, also while it has no address there.</summary>
-    private static string Use(string network, ServiceId service) => $"{OnNetwork(new(network))}{service.Value}";
 
     internal static IEnumerable<string> Of(IStoreObject value) =>
         value is INamespaced { Namespace.Length: > 0 } or IRoleHolder or SwarmNetwork { SharedWith.IsEmpty: false }
@@ -86,35 +87,49 @@ public static class Claim
 
     private static IEnumerable<string> OfService(Service service)
     {
-        foreach (var attachment in service.Spec.Template.Networks)
-            if (!NodeNetworks.Has(attachment.Network))
-                yield return Use(attachment.Network, service.Id);
-        foreach (var file in service.Spec.Template.AllSecrets().AddRange(service.Spec.Template.AllConfigs()))
-            yield return $"{OnFile(file.Id)}{service.Id.Value}";
+        foreach (var kind in SpecReferences.Kinds)
+            foreach (var claim in OfReferences(service.Spec, kind, service.Key))
+                yield return claim;
         foreach (var claim in OfAddresses(service.VirtualAddresses.AddRange(service.PrimaryAddresses)))
             yield return claim;
         foreach (var address in service.PrimaryAddresses)
             yield return OnPrimaries(address.Network) + service.Key;
         foreach (var port in service.IngressPorts)
             yield return Port(port);
-        foreach (var claim in OfSources(service.Spec, service.Key))
-            yield return claim;
         foreach (var claim in RouteIndex.ClaimsOf(service))
             yield return claim;
         foreach (var claim in FeatureIndex.ClaimsOf(service))
             yield return claim;
     }
 
-    private static string[] OfRevision(ServiceRevision revision)
+    /// <summary>Revisions outlive their service, so they also lead to the dependents that are being removed.</summary>
+    private static IEnumerable<string> OfRevision(ServiceRevision revision)
     {
-        var sources = OfSources(revision.Spec, revision.Key);
-        return FeatureIndex.ClaimOf(revision) is { } feature ? [.. sources, feature] : sources;
+        var claims = OfReferences(revision.Spec, ReferenceKind.SharedService, revision.Key)
+            .Concat(OfReferences(revision.Spec, ReferenceKind.AwaitedService, revision.Key));
+        return FeatureIndex.ClaimOf(revision) is { } feature ? claims.Append(feature) : claims;
     }
 
-    private static string[] OfSources(ServiceSpec spec, string owner) =>
-        Dependencies.Of(spec) is { IsEmpty: false } sources
-            ? [.. sources.Select(source => OnSource(spec.Namespace, source.Service) + owner)]
-            : [];
+    /// <summary>Each of these claims ends in its owner's key, and so never conflicts.</summary>
+    private static IEnumerable<string> OfReferences(ServiceSpec spec, ReferenceKind kind, string owner)
+    {
+        foreach (var target in SpecReferences.Of(spec, kind))
+            if (PrefixOf(spec.Namespace, kind, target) is { } prefix)
+                yield return prefix + owner;
+    }
+
+    /// <returns>null for the kinds that need no index</returns>
+    private static string? PrefixOf(string space, ReferenceKind kind, string target) => kind switch
+    {
+        ReferenceKind.FileVersion => OnFile(new(target)),
+        ReferenceKind.DomainSecret => RouteIndex.OnSecret(space, target),
+        ReferenceKind.DomainConfig => RouteClaims.OnConfig(space, target),
+        ReferenceKind.Network => OnNetwork(new(target)),
+        ReferenceKind.SharedService => OnSource(space, target),
+        ReferenceKind.AwaitedService => OnAwaited(space, target),
+        ReferenceKind.AuthServer => RouteClaims.OnForwardAuth,
+        ReferenceKind.PullSecret or ReferenceKind.Image or ReferenceKind.Volume or ReferenceKind.ServiceAccount => null,
+    };
 
     private static IEnumerable<string> OfAddresses(ImmutableArray<NetworkAddress> addresses)
     {

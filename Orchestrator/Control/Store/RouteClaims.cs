@@ -1,5 +1,3 @@
-using Orchestrator.Core.Options;
-
 namespace Orchestrator.Control.Store;
 
 /// <summary>Finds the services whose domains use a config or forward authentication.</summary>
@@ -8,14 +6,6 @@ internal static class RouteClaims
     public const string OnForwardAuth = "route-auth/";
 
     public static string OnConfig(string space, string name) => $"route-config/{space}/{name.ToLowerInvariant()}/";
-
-    public static IEnumerable<string> Of(Service service)
-    {
-        foreach (var name in GatewayOptions.ConfigsOf(service.Spec.Labels))
-            yield return OnConfig(service.Namespace, name) + service.Key;
-        if (GatewayOptions.AuthAddressesOf(service.Spec.Labels).Any())
-            yield return OnForwardAuth + service.Key;
-    }
 
     public static IEnumerable<Service> Owners(StateSnapshot state, string prefix) =>
         state.Claims.StartingWith(prefix).Select(claim => state.Unscoped.Services[claim.Value]);

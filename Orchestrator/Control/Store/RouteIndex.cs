@@ -54,10 +54,6 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
             yield break;
         foreach (var route in GatewayOptions.RoutesOf(service.Spec))
             yield return OnRoute(route.Host, route.Path) + service.Key;
-        foreach (var name in GatewayOptions.SecretsOf(service.Spec))
-            yield return OnSecret(service.Namespace, name) + service.Key;
-        foreach (var claim in RouteClaims.Of(service))
-            yield return claim;
     }
 
     /// <summary>Only these changes are checked, so that a stored conflict does not block all other updates.</summary>

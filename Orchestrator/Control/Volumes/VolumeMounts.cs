@@ -32,7 +32,7 @@ internal static class VolumeMounts
         };
         return
         [
-            .. spec.Template.AllMounts().Where(IsNamed)
+            .. SpecReferences.VolumesOf(spec).Where(IsNamed)
                 .Select(mount => new VolumeMount(Expand(mount.Source, context), mount))
                 .Where(mount => mount.Name.Length > 0 && !mount.Name.Contains('/', StringComparison.Ordinal)
                     && EngineNames.ProblemOf(spec.Namespace, mount.Name) is null)

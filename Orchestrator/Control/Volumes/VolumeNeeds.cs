@@ -108,9 +108,8 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
     /// <summary>Names with a template of the node have no rows, but each task there mounts the same volume.</summary>
     private ILookup<string, Service> ByNameOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
         from use in specs
-        from mount in use.Spec.Template.AllMounts()
-        where mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()
-            && !VolumeMounts.IsNamed(mount)
+        from mount in SpecReferences.VolumesOf(use.Spec)
+        where !VolumeMounts.IsNamed(mount)
         from slot in VolumeMounts.IsPerSlot(mount) ? SlotsOf(use.Service) : [1]
         let task = new ServiceTask { Id = new("next"), ServiceId = use.Service.Id, Revision = 0, Slot = slot }
         select (Name: NameOf(mount, TemplateContext.Of(task, use.Spec, node)), use.Service))

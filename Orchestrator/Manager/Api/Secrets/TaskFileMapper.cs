@@ -1,5 +1,4 @@
 using Orchestrator.Contracts;
-using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
@@ -69,7 +68,7 @@ internal static class TaskFileMapper
     public static IReadOnlyList<FileVersionDto> WriteVersions(StateSnapshot state, TaskFile file)
     {
         var revisions = state.Revisions.Values.SelectMany(
-            revision => ServiceFiles.NamedBy(revision.Spec).Select(one => one.Id).Distinct(),
+            revision => SpecReferences.FilesOf(revision.Spec).Select(one => one.Id).Distinct(),
             (revision, id) => (id, revision)).ToLookup(pair => pair.id, pair => pair.revision);
         return
         [
@@ -81,11 +80,11 @@ internal static class TaskFileMapper
                 Current = !version.IsReplaced,
                 Stack = version.Labels.GetValueOrDefault(StackLabels.Namespace),
                 Running = revisions[version.Id].Sum(revision => RunningOf(state, revision)),
-                Services = [.. ServiceFiles.UsersOf(state, version).Select(service => User(service, version))
-                    .UnionBy(
-                        DomainSecrets.UsersOf(state, version).Select(user => new FileUserDto { Name = user.Spec.Name }),
-                        user => user.Name)
-                    .OrderBy(user => user.Name, StringComparer.Ordinal)],
+                Services =
+                [
+                    .. state.Services.Values.Where(service => SpecReferences.Include(service.Spec, version))
+                        .Select(service => User(service, version)).OrderBy(user => user.Name, StringComparer.Ordinal),
+                ],
             }),
         ];
     }
@@ -93,13 +92,13 @@ internal static class TaskFileMapper
     private static int RunningOf(StateSnapshot state, ServiceRevision revision) => state.TasksOf(revision.ServiceId)
         .Values.Count(task => task.Revision == revision.Number && task.Status.State == TaskState.Running);
 
-    private static FileUserDto User(Service service, TaskFile version) => new()
+    /// <summary>A service that refers to the name always follows it.</summary>
+    private static FileUserDto User(Service service, TaskFile version)
     {
-        Name = service.Spec.Name,
-        Follow = ServiceFiles.NamedBy(service.Spec).Where(one => one.Id == version.Id).All(one => one.IsPinned)
-            ? false
-            : null,
-    };
+        var references = SpecReferences.FilesOf(service.Spec).Where(one => one.Id == version.Id).ToList();
+        var isPinned = references.Count > 0 && references.TrueForAll(one => one.IsPinned);
+        return new() { Name = service.Spec.Name, Follow = isPinned ? false : null };
+    }
 
     public static FileReference Read(INamedFile dto) => new()
     {

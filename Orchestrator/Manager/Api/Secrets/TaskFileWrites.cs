@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
@@ -81,8 +80,7 @@ internal static class TaskFileWrites
                 return all.Select(Change.Delete).Concat(retains
                     ? StackRetention.Retain(state, all, manager.Time.GetUtcNow())
                     : StackRetention.Erase(state, file));
-            var isCurrent = all.Any(
-                one => ServiceFiles.UsersOf(state, one).Any() || DomainSecrets.UsersOf(state, one).Any());
+            var isCurrent = all.Any(one => inUse.ServicesOf(one).Any(user => SpecReferences.Include(user.Spec, one)));
             throw new ApiException(400, $"{kind.Name} '{file.Name}' is in use by the following "
                 + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}"
                 + (isCurrent ? "" : " (until the update has completed)"), ErrorCodes.InUse)

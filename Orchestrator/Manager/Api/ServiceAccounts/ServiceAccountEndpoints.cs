@@ -5,7 +5,6 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Access;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
-using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
@@ -97,8 +96,9 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
             .SelectMany(id => state.Service(id) is { } service
                 ? ServiceReach.SpecsInUse(state, service)
                 : state.TasksOf(id).Values.Where(task => !task.Status.State.IsTerminal()).Select(state.SpecOf))
-            .Where(spec => spec.Namespace == space && ServiceOptions.ServiceAccount.IsSet(spec))
-            .ToLookup(ServiceOptions.ServiceAccount.Of, spec => spec.Name, StringComparer.Ordinal);
+            .Where(spec => spec.Namespace == space)
+            .SelectMany(spec => SpecReferences.Of(spec, ReferenceKind.ServiceAccount), (spec, name) => (spec, name))
+            .ToLookup(use => use.name, use => use.spec.Name, StringComparer.Ordinal);
 
     private static ServiceAccountDto Describe(ServiceAccount account, IEnumerable<string> services) => new()
     {

@@ -22,7 +22,7 @@ internal static class FileDifferences
     /// <summary>What has another version in the second one: <c>secret db_password: version 3</c>; else empty.</summary>
     public static string Versions(StateSnapshot state, ServiceSpec before, ServiceSpec after)
     {
-        var old = ServiceFiles.NamedBy(before).Select(one => one.Id).ToHashSet();
+        var old = SpecReferences.FilesOf(before).Select(one => one.Id).ToHashSet();
         var known = ServiceFiles.Of(state, before).ToLookup(file => (file is Secret, file.Name));
         return string.Join(", ", ServiceFiles.Of(state, after).DistinctBy(file => file.Id)
             .Where(file => !old.Contains(file.Id) && known.Contains((file is Secret, file.Name)))

@@ -1,5 +1,4 @@
 using Orchestrator.Contracts;
-using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
@@ -104,7 +103,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             if (present is not null)
                 _warnings.Add($"{kind} {file.Name} keeps its present content: that of revision {revision.Number} was "
                     + "removed");
-            else if (services.Exists(service => ServiceFiles.NamedBy(service.Spec).Any(one => one.Id == file.Id)))
+            else if (services.Exists(service => SpecReferences.FilesOf(service.Spec).Any(one => one.Id == file.Id)))
                 throw ApiException.Missing($"revision {revision.Number} needs {kind} {file.Name}, which was removed: "
                     + $"create it again with swarmnet {kind} create {file.Name} FILE");
         }
@@ -127,7 +126,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         var (spec, present) = (recorded.Spec, state.ServiceNamed(recorded.Spec.Name));
         var hasFailed = present?.UpdateStatus is { HasFailed: true } or { State: UpdateState.RollbackPaused };
         if (present is not null && !hasFailed && StackObjects.AreSame(present.Spec, _target.Resolve(spec))
-            && !ServiceFiles.NamedBy(spec).Any(file => _restoredFiles.Contains(file.Id)))
+            && !SpecReferences.FilesOf(spec).Any(file => _restoredFiles.Contains(file.Id)))
             return;
         Restore(StackChangeDto.Service, spec.Name, present);
         foreach (var source in DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))

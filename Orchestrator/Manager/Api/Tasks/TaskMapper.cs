@@ -2,7 +2,6 @@ using System.Globalization;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Pods;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
@@ -144,7 +143,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// </summary>
     private string? NewerFiles(ServiceTask task)
     {
-        if (task.Desired <= TaskState.Complete || !ServiceFiles.NamedBy(state.SpecOf(task)).Any())
+        if (task.Desired <= TaskState.Complete || SpecReferences.FilesOf(state.SpecOf(task)).IsEmpty)
             return null;
         if (!_successors.TryGetValue(task.ServiceId, out var successors))
             _successors[task.ServiceId] = successors = state.TasksOf(task.ServiceId).Values

@@ -44,10 +44,10 @@ internal static class DependencyValidator
 
     private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec)
     {
-        foreach (var dependency in Dependencies.Of(spec))
-            yield return (dependency.Service, "share resources with");
-        foreach (var after in ServiceOptions.DependsOn.Of(spec))
-            yield return (after.Service, "wait for");
+        foreach (var name in SpecReferences.Of(spec, ReferenceKind.SharedService))
+            yield return (name, "share resources with");
+        foreach (var name in SpecReferences.Of(spec, ReferenceKind.AwaitedService))
+            yield return (name, "wait for");
     }
 
     /// <returns>names from that one to the service; null when it does not depend on it</returns>
