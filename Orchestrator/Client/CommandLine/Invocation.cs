@@ -44,13 +44,19 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         }
     }
 
-    /// <summary>The warnings about services that this command has printed.</summary>
+    /// <summary>The warnings of managers that this command has printed.</summary>
     public HashSet<string> ShownWarnings { get; } = new(StringComparer.Ordinal);
 
     public DateTimeOffset Now => context.Clock.GetUtcNow();
 
     /// <summary>Opened at the first use.</summary>
-    public ApiClient Api => _client ??= new ApiClient(Address, context.Clock);
+    public ApiClient Api => _client ??= new ApiClient(Address, context.Clock) { OnWarning = WarnOnce };
+
+    public void WarnOnce(string warning)
+    {
+        if (ShownWarnings.Add(warning))
+            Error.WriteLine($"Warning: {warning}");
+    }
 
     /// <summary>The same command in another namespace. It is disposed with this one.</summary>
     public Invocation In(string space)

@@ -28,6 +28,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     /// <summary>For one request, its answer included; a join may use it up.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>Receives each warning of a <see cref="WarningHeader"/>, before the request completes.</summary>
+    public Action<string>? OnWarning { get; init; }
+
     public Task<T> GetAsync<T>(string path, Func<JsonTypeInfo<T>> contract, CancellationToken ct) =>
         GetAsync(path, null, contract, ct);
 
@@ -188,6 +191,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     private ReadOnlyMemory<byte> Send(HttpRequestMessage request, CancellationToken ct)
     {
         using var response = Http.Send(request, ct);
+        if (response.Headers.TryGetValues(WarningHeader.Name, out var lines))
+            foreach (var warning in WarningHeader.Decode(lines))
+                OnWarning?.Invoke(warning);
         return response.IsSuccessStatusCode ? ReadBody(response, ct) : throw Refusal(response, ct);
     }
 

@@ -28,6 +28,10 @@ internal static class NetworkPolicies
         };
     }
 
+    public static bool AllowsAnyPort(StateSnapshot state, Service callee, Service caller) =>
+        Of(state, callee) is not { RestrictsCallers: true, OpenPorts.IsEmpty: true } policy
+        || policy.AllowFrom.Any(allowed => allowed.Service == caller.Id);
+
     /// <summary>
     /// The services that an item of an allow-list names. Removed services count while their tasks stop, so that those
     /// can finish their work.

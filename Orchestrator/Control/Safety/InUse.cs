@@ -16,7 +16,7 @@ internal sealed class InUse(StateSnapshot state)
 
     /// <summary>For <c>volume rm --force</c>: a service that a user has scaled to 0 does not count.</summary>
     public VolumeNeeds VolumesUnlessScaledToZero =>
-        field ??= new(state, [.. Specs.Where(use => !IsScaledToZero(use.Service))]);
+        field ??= new(state, [.. Specs.Where(use => !IsScaledToZero(state, use.Service))]);
 
     private (Service Service, ServiceSpec Spec)[] Specs => field ??=
         [.. state.Services.Values.SelectMany(service => SpecsOf(state, service), (service, spec) => (service, spec))];
@@ -98,7 +98,7 @@ internal sealed class InUse(StateSnapshot state)
         .Concat(revision.Services.SelectMany(one => SpecReferences.FilesOf(one.Spec)).Select(file => file.Id));
 
     /// <summary>Only a user starts such a service again. Idle and scheduled services start by themselves.</summary>
-    private bool IsScaledToZero(Service service) =>
+    public static bool IsScaledToZero(StateSnapshot state, Service service) =>
         service.Spec.Mode is { IsJob: false, IsPerNode: false, Replicas: 0 } && state.PolicyOf(service) is null;
 
     private IEnumerable<ServiceSpec> KeptSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(

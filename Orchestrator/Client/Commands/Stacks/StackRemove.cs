@@ -28,7 +28,10 @@ internal static class StackRemove
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = CommonNetworks.RemovalTimeout };
+        using var api = new ApiClient(run.Address, run.Context.Clock)
+        {
+            Timeout = CommonNetworks.RemovalTimeout, OnWarning = run.WarnOnce,
+        };
         return await BatchRun.EachAsync(run, async stack =>
         {
             var things = await ThingsAsync(run, stack, ct);

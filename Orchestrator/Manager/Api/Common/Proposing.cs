@@ -1,7 +1,9 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Quotas;
+using Orchestrator.Manager.Api.Services;
 using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Api.Common;
@@ -27,21 +29,29 @@ internal static class Proposing
 
     /// <summary>Decides again on the newest state until the decision is accepted.</summary>
     /// <param name="decide">no change: there is nothing to do; may throw an <see cref="ApiException"/></param>
-    /// <returns>the warnings of admission plugins</returns>
+    /// <returns>the warnings of admission plugins, and those about dependent services</returns>
     public static async Task<IReadOnlyList<string>> UntilAcceptedAsync(
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = Attempts)
     {
         var reviews = new PluginReviews(manager, manager.IsDryRun);
+        IReadOnlyList<Cutoff> cutoffs = [];
         for (var round = 0; round < Attempts; round++)
         {
-            var pending = await InTurnAsync(manager, decide, reviews, attempts, ct);
+            var pending = await InTurnAsync(manager, DecideAndCompare, reviews, attempts, ct);
             if (pending.IsEmpty)
-                return reviews.Warnings;
+                return [.. reviews.Warnings, .. CutoffWarnings.Of(manager.Caller, cutoffs)];
             // Outside of the turn, so that a slow plugin delays no other write of the namespace.
             await reviews.RunAsync(pending, ct);
         }
         throw ApiException.Unavailable("the service keeps being modified during its review: try again");
+
+        IEnumerable<Change> DecideAndCompare(StateSnapshot state)
+        {
+            ImmutableArray<Change> changes = [.. decide(state)];
+            cutoffs = Cutoffs.Of(state, changes);
+            return changes;
+        }
     }
 
     /// <inheritdoc cref="RetryAsync"/>

@@ -69,6 +69,10 @@ internal static class Respond
     public static Task ErrorAsync(HttpContext http, ApiException error) =>
         JsonAsync(http, error.Status, error.ToDto(), WireJson.Default.ErrorDto);
 
+    /// <summary>Call it before the response starts.</summary>
+    public static void Warn(HttpContext http, IEnumerable<string> warnings) =>
+        http.Response.Headers[WarningHeader.Name] = WarningHeader.Encode(warnings);
+
     public static Task EmptyAsync(HttpContext http, int status = StatusCodes.Status200OK)
     {
         http.Response.StatusCode = status;

@@ -62,7 +62,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         var id = Find(manager.State, http.RouteText("id")).Id;
         var version = http.ObjectVersion("service name");
         var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
-        await manager.UntilAcceptedAsync(state =>
+        var warnings = await manager.UntilAcceptedAsync(state =>
         {
             var stored = Find(state, id);
             if (stored.Meta.Version != version)
@@ -73,13 +73,14 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
                 manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
             return ServiceNameWrites.Update(state, stored, spec, now).Concat(handover);
         }, http.RequestAborted);
+        Respond.Warn(http, warnings);
         await ShowAsync(http, StatusCodes.Status200OK, manager.State, id);
     }
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await context.RequireManager(http).UntilAcceptedAsync(
-            state => [Change.Delete(Find(state, http.RouteText("id")))], http.RequestAborted);
+        Respond.Warn(http, await context.RequireManager(http).UntilAcceptedAsync(
+            state => [Change.Delete(Find(state, http.RouteText("id")))], http.RequestAborted));
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 

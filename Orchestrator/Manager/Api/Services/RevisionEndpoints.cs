@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Autoscaling;
@@ -52,7 +53,11 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
         var warnings = PluginReviews.Join(
             SpecWarnings.Of(spec, manager.State),
-            await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]));
+            [
+                .. await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
+                .. CutoffWarnings.Of(
+                    manager.Caller, Cutoffs.Of(manager.State, [Change.Update(next with { Meta = old.Meta })])),
+            ]);
         await Respond.JsonAsync(
             http, RevisionMapper.Write(state, old, next, warnings), WireJson.Default.ServiceChangeDto);
     }

@@ -111,7 +111,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await ServiceWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
+        var manager = context.RequireManager(http);
+        Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, http.RouteText("id"), http.RequestAborted));
         await Respond.EmptyAsync(http);
     }
 

@@ -22,12 +22,7 @@ internal static class ServiceRemoval
                     $"{VolumeHolds.TextOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
                     + "wait, or cancel the restore with swarmnet volume backup --cancel "
                     + EngineNames.Arguments(copy.Name), ErrorCodes.InUse);
-        var users = new InUse(state).ServicesOf(service);
-
-        // Every client removes a stack's services by their full ids, in alphabetical order.
-        if (name == service.Key && StackOf(service) is { } stack)
-            users = users.Where(user => user.Namespace != service.Namespace || StackOf(user) != stack);
-        var names = users
+        var names = new InUse(state).ServicesOf(service).Where(user => !MayGoTogether(service, name, user))
             .Select(user => user.Namespace == service.Namespace ? user.Spec.Name : "services of other namespaces")
             .Distinct().Order(StringComparer.Ordinal).ToArray();
         if (names.Length > 0)
@@ -36,6 +31,19 @@ internal static class ServiceRemoval
                 + "then fail: first remove those services, or change their --domain-forward-auth", ErrorCodes.InUse);
         return Change.Delete(service);
     }
+
+    /// <summary>The dependents that the removal cuts off.</summary>
+    /// <inheritdoc cref="Of" path="/param"/>
+    public static IEnumerable<Cutoff> CutoffsOf(StateSnapshot state, string name)
+    {
+        var service = Lookups.Service(state, name);
+        return Cutoffs.Of(state, [Change.Delete(service)]).Where(one => !MayGoTogether(service, name, one.Dependent));
+    }
+
+    /// <summary>Every client removes a stack's services by their full ids, in alphabetical order.</summary>
+    private static bool MayGoTogether(Service service, string name, Service other) =>
+        name == service.Key && StackOf(service) is { } stack
+        && other.Namespace == service.Namespace && StackOf(other) == stack;
 
     private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
 }

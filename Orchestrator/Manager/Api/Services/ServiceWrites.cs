@@ -18,7 +18,7 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Creates, changes and removes services. A returned list holds the warnings of admission plugins.</summary>
+/// <summary>Creates, changes and removes services. A returned list holds warnings.</summary>
 internal static class ServiceWrites
 {
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
@@ -255,8 +255,13 @@ internal static class ServiceWrites
                 : throw ApiException.Conflict($"no update of service {service.Spec.Name} is in progress or paused");
         }, ct);
 
-    public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state => [ServiceRemoval.Of(state, name)], ct);
+    public static async Task<IReadOnlyList<string>> RemoveAsync(
+        ManagerContext manager, string name, CancellationToken ct)
+    {
+        var before = manager.State;
+        await manager.UntilAcceptedAsync(state => [ServiceRemoval.Of(before = state, name)], ct);
+        return [.. CutoffWarnings.Of(manager.Caller, ServiceRemoval.CutoffsOf(before, name))];
+    }
 
     private static Service Changed(StateSnapshot state, Service old, ServiceSpec spec)
     {

@@ -1,0 +1,26 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>Finds the services whose <see cref="SpecReferences"/> lead to another service. Pure.</summary>
+internal static class Dependents
+{
+    /// <summary>The other services, of any namespace, that wait for, share with or authenticate through it.</summary>
+    public static IEnumerable<Service> Of(StateSnapshot state, Service service) =>
+        OwnersOfClaims(state, service.Id, service.Spec).Select(key => state.Unscoped.Services.GetValueOrDefault(key))
+            .OfType<Service>().Concat(AuthServers.UsersOf(state, service.Id))
+            .Where(other => other.Id != service.Id).DistinctBy(other => other.Id);
+
+    /// <summary>The newest revisions that wait for the service or share with it, also of removed services.</summary>
+    public static IEnumerable<ServiceRevision> RevisionsOf(StateSnapshot state, ServiceRevision service) =>
+        OwnersOfClaims(state, service.ServiceId, service.Spec).Select(key => state.Revisions.GetValueOrDefault(key))
+            .OfType<ServiceRevision>().Where(other => other.ServiceId != service.ServiceId
+                && other.Number == state.RevisionsOf(other.ServiceId).Last().Number);
+
+    private static IEnumerable<string> OwnersOfClaims(StateSnapshot state, ServiceId id, ServiceSpec spec) =>
+        from name in new[] { spec.Name, id.Value }
+        from prefix in new[] { Claim.OnSource(spec.Namespace, name), Claim.OnAwaited(spec.Namespace, name) }
+        from claim in state.Claims.StartingWith(prefix)
+        select claim.Value;
+}

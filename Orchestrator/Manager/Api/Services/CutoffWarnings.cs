@@ -1,0 +1,36 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+
+namespace Orchestrator.Manager.Api.Services;
+
+/// <summary>Describes the dependent services that a write cuts off. Pure.</summary>
+internal static class CutoffWarnings
+{
+    private const int MaxNamed = 10;
+
+    public static IEnumerable<string> Of(Caller caller, IEnumerable<Cutoff> cutoffs) =>
+        from cutoff in cutoffs
+        group NameOf(caller, cutoff.Dependent) by (cutoff.Kind, cutoff.Target, cutoff.Reason) into same
+        let names = same.Distinct().Order(StringComparer.Ordinal).ToList()
+        select string.Join(", ", names.Take(MaxNamed))
+            + (names.Count > MaxNamed ? $" and {names.Count - MaxNamed} more" : "")
+            + $" {EffectOf(same.Key.Kind, same.Key.Target)}: {same.Key.Reason}";
+
+    private static string EffectOf(ReferenceKind kind, string target) => kind switch
+    {
+        ReferenceKind.AuthServer => $"can no longer authenticate requests through {target}, and will refuse them",
+        ReferenceKind.SharedService => $"can no longer share the network or volumes of {target}",
+        _ => $"can no longer use the dependency {target}",
+    };
+
+    private static string NameOf(Caller caller, Service service)
+    {
+        var space = Namespaces.FromStored(service.Namespace);
+        if (space == caller.Namespace)
+            return $"service {service.Spec.Name}";
+        return caller.Has(new Permission(Verb.Read, "service"), space)
+            ? $"service {space}/{service.Spec.Name}"
+            : "services of other namespaces";
+    }
+}
