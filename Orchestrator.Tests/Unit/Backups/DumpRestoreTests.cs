@@ -147,7 +147,7 @@ internal sealed class DumpRestoreTests
     public void The_service_can_be_removed_after_the_restore()
     {
         _rig.Finish(_run);
-        Assert.That(() => ServiceRemoval.Of(_rig.State.In(""), "db"), Throws.Nothing);
+        Assert.That(() => ServiceRemoval.Of(_rig.State.In(""), "db", _rig.Cluster.Plane.Now), Throws.Nothing);
     }
 
     [TestCase(ResticOperation.RestoreStream, true)]

@@ -7,14 +7,25 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 internal static class Removal
 {
+    /// <summary>The tasks of dependents trigger no reconciliation of a removed service.</summary>
+    private static readonly TimeSpan DependentsPoll = TimeSpan.FromMilliseconds(250);
+
     public static Decision Decide(TaskPlan plan, ServiceId service)
     {
-        foreach (var task in plan.Tasks)
+        var last = plan.State.RevisionsOf(service).LastOrDefault();
+        var waits = last is not null && RemovalOrder.MustWait(plan.State, last, plan.Now);
+        if (waits)
+            plan.WakeAt(plan.Now + DependentsPoll);
+        foreach (var task in plan.Tasks.Where(task => !waits || !RemovalOrder.MayKeepRunning(task)))
             plan.Desire(task, TaskState.Remove);
         Reaper.Apply(plan, historyLimit: 0);
         var decision = plan.ToDecision();
-        if (!plan.Tasks.IsEmpty)
+        if (waits)
             return decision;
+        if (!plan.Tasks.IsEmpty)
+            return last?.DeferredStop is null
+                ? decision
+                : decision with { Changes = decision.Changes.Add(Change.Update(last with { DeferredStop = null })) };
         return decision with
         {
             Changes =

@@ -107,6 +107,8 @@ public static class Claim
     {
         var claims = OfReferences(revision.Spec, ReferenceKind.SharedService, revision.Key)
             .Concat(OfReferences(revision.Spec, ReferenceKind.AwaitedService, revision.Key));
+        if (revision.DeferredStop is { } stop)
+            claims = claims.Concat(OfAddresses(stop.VirtualAddresses.AddRange(stop.PrimaryAddresses)));
         return FeatureIndex.ClaimOf(revision) is { } feature ? claims.Append(feature) : claims;
     }
 

@@ -156,6 +156,7 @@ public static class Formats
 
     internal static int OfRevision(ServiceRevision revision) => Math.Max(OfSpec(revision.Spec), revision switch
     {
+        { DeferredStop: not null } => Version05,
         { FormerNodes.IsEmpty: false } => DataSafety,
         { MadeBy.Length: > 0 } => Hooks,
         _ => Lowest,

@@ -7,7 +7,6 @@ using Orchestrator.Client.Commands.ServiceNames;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Backups;
 using Orchestrator.Client.Commands.Tasks;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Transport;
 
@@ -58,7 +57,7 @@ internal static class StackRemove
     {
         var filter = StackNames.FilterJson(stack);
         var services = await run.Api.ListServicesAsync(filter, withStatus: false, ct);
-        await RefuseDuringRestoreAsync(run, services, ct);
+        await ValidateAsync(run, stack, services, ct);
         var secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, filter, ct);
         var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
         var networks = await run.Api.ListNetworksAsync(filter, ct);
@@ -83,27 +82,17 @@ internal static class StackRemove
             new(kind.Word, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
     }
 
-    /// <summary>The managers would refuse only what the restore needs, and leave the stack partly removed.</summary>
-    private static async Task RefuseDuringRestoreAsync(
-        Invocation run, IEnumerable<ServiceDto> services, CancellationToken ct)
+    /// <summary>A service that the managers must keep, as during a restore, would be left without the others.</summary>
+    private static async Task ValidateAsync(
+        Invocation run, string stack, IEnumerable<ServiceDto> services, CancellationToken ct)
     {
-        var names = services.Where(service => service.Spec.TaskTemplate?.ContainerSpec?.Mounts is [_, ..])
-            .Select(service => service.Spec.Name).ToHashSet();
-        IReadOnlyList<ClusterVolumeDto> volumes;
-        try
-        {
-            volumes = names.Count == 0 ? [] : await run.Api.ListVolumesAsync(null, ct);
-        }
-        catch (CliException e) when (e.Status is not null)
-        {
-            return; // older managers track no volumes, and not every role may list them
-        }
-        foreach (var volume in volumes)
-            if (volume.Copies.Where(copy => copy.Operation == VolumeCopyDto.Restoring)
-                .SelectMany(copy => copy.UsedBy).Any(task => names.Contains(task[..task.LastIndexOf('.')])))
-                throw new CliException(
-                    ExitCode.Conflict, $"volume {volume.Name} is being restored, so nothing was removed",
-                    $"Wait, or cancel the restore: swarmnet volume backup --cancel {volume.Name}");
+        var requests = services.Select(service =>
+            new StackRequest(run, "remove service", service.Id, token => run.Api.RemoveServiceAsync(service.Id, token))
+            {
+                Subject = $"removing service {service.Spec.Name}", Phase = DeploymentPhases.Prune,
+                Tolerates = refusal => refusal.Code != ErrorCodes.InUse,
+            });
+        await RequestPlan.ValidateAsync(run, [.. requests], $"stack {stack}", withPlacement: false, ct);
     }
 
     private static IOrderedEnumerable<StackThing> Sorted(IEnumerable<StackThing> things) =>

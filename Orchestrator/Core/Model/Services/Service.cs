@@ -71,8 +71,11 @@ public sealed record ServiceRevision : IStoreObject
     /// <summary>The author: a user's name, or <c>hook ID</c>. Empty in a cluster without users.</summary>
     [Key(4)] public string MadeBy { get; init; } = "";
 
-    /// <summary>Some nodes that ran the service before it was scaled to zero. No other field ever changes.</summary>
+    /// <summary>Some nodes that ran the service before it was scaled to zero. Set after the creation.</summary>
     [Key(5)] public ImmutableArray<NodeId> FormerNodes { get; init; } = [];
+
+    /// <summary>Only on the last revision of a removed service, while its tasks wait for their dependents.</summary>
+    [Key(6)] public DeferredStop? DeferredStop { get; init; }
 
     public string Key => KeyOf(ServiceId, Number);
 

@@ -8,6 +8,9 @@ internal sealed record NetworkUsers(
     ImmutableArray<Service> Services, ImmutableArray<ServiceTask> Tasks, ImmutableArray<AttachedContainer> Containers,
     ImmutableArray<ServiceNameRecord> Names)
 {
+    /// <summary>The last revisions of removed services that keep their addresses for their dependents.</summary>
+    public ImmutableArray<ServiceRevision> Removed { get; private init; } = [];
+
     /// <summary>In the order of their ids.</summary>
     public static NetworkUsers Of(StateSnapshot state, NetworkId network)
     {
@@ -15,7 +18,10 @@ internal sealed record NetworkUsers(
             state.Claims.StartingWith(Claim.OnNetwork(network)).Select(claim => claim.Value), StringComparer.Ordinal);
         return new NetworkUsers(
             Among(keys, state.Services), Among(keys, state.Tasks), Among(keys, state.Containers),
-            Among(keys, state.All(StoredKinds.ServiceNames)));
+            Among(keys, state.All(StoredKinds.ServiceNames)))
+        {
+            Removed = Among(keys, state.Revisions),
+        };
     }
 
     /// <summary>Also with the services that need the network only for an unfinished update.</summary>

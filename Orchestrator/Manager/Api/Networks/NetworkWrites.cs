@@ -100,7 +100,8 @@ internal static class NetworkWrites
     {
         var users = NetworkUsers.Of(state, network);
         return users is { Services.IsEmpty: true, Containers.IsEmpty: true, Names.IsEmpty: true }
-            && users.Tasks.All(task => IsLeaving(state, task)) && users.Tasks.Any(task => !IsLost(state, task));
+            && users.Tasks.All(task => IsLeaving(state, task))
+            && (!users.Removed.IsEmpty || users.Tasks.Any(task => !IsLost(state, task)));
     }
 
     private static bool IsLeaving(StateSnapshot state, ServiceTask task) =>
@@ -130,6 +131,7 @@ internal static class NetworkWrites
         string[] inUse =
         [
             .. users.Services.Select(service => $"service {Name(service)}"),
+            .. users.Removed.Select(last => $"the removed service {last.Spec.Name}, which stops after its dependents"),
             .. users.Names.Select(name => $"service name {name.Spec.Name}"),
             .. users.Containers.Select(one => $"a container on node {NodeName(state, one.NodeId)}"),
             .. users.Services.IsEmpty
@@ -148,7 +150,7 @@ internal static class NetworkWrites
     {
         var users = NetworkUsers.Keeping(state, network.Id);
         return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
-            .Concat(users.Services.Select(service => service.Spec))
+            .Concat(users.Services.Select(service => service.Spec)).Concat(users.Removed.Select(last => last.Spec))
             .Select(spec => spec.Namespace).Concat(users.Names.Select(name => name.Namespace))
             .Any(space => space != network.Namespace);
     }

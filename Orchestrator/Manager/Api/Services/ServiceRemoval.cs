@@ -1,5 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -13,7 +14,7 @@ internal static class ServiceRemoval
     /// <exception cref="ApiException">
     /// the service does not exist, is restoring a dump, or authenticates the requests of routes
     /// </exception>
-    public static Change Of(StateSnapshot state, string name)
+    public static ImmutableArray<Change> Of(StateSnapshot state, string name, DateTimeOffset now)
     {
         var service = Lookups.Service(state, name);
         foreach (var task in state.TasksOf(service.Id).Values)
@@ -29,11 +30,10 @@ internal static class ServiceRemoval
             throw ApiException.Conflict(
                 $"service {service.Spec.Name} authenticates the requests of {string.Join(", ", names)}, which would "
                 + "then fail: first remove those services, or change their --domain-forward-auth", ErrorCodes.InUse);
-        return Change.Delete(service);
+        return RemovalOrder.Begin(state, service, now);
     }
 
     /// <summary>The dependents that the removal cuts off.</summary>
-    /// <inheritdoc cref="Of" path="/param"/>
     public static IEnumerable<Cutoff> CutoffsOf(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -22,6 +23,9 @@ internal sealed class RouteChanges
         (_before, _after) = (before, after);
         foreach (var service in MapDifference.Between(before.Services, after.Services))
             _services.Add(service.Key);
+        // A new service may take the name of a removed one that still serves its dependents.
+        if (_services.Any(id => !before.Services.ContainsKey(id)))
+            _services.UnionWith(RemovalOrder.Waiting(after));
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
         _services.UnionWith(DomainPages.Affected(before, after));

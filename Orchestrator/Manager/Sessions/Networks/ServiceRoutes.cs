@@ -2,6 +2,7 @@ using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
@@ -38,7 +39,7 @@ internal sealed record ServiceRoutes
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var service = state.Service(id);
-        var told = service is null ? null : RowOf(state, service);
+        var told = (service ?? RemovalOrder.StillServing(state, id)) is { } routed ? RowOf(state, routed) : null;
         if (told is null && state.TasksOf(id).IsEmpty)
             return null;
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
@@ -47,7 +48,7 @@ internal sealed record ServiceRoutes
             || WorkloadPorts.MayHaveClients(state, service) || told?.Http is { IsAuthServer: true };
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
-        if (told is not null && isLastResort && PlannedOutages.HoldsConnections(state, service!))
+        if (told is not null && service is not null && isLastResort && PlannedOutages.HoldsConnections(state, service))
             told = told with { HoldsConnections = true };
         foreach (var task in state.TasksOf(id).Values)
         {

@@ -1,0 +1,87 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Stops removed services after their removed dependents, whichever client removes them in whichever order. The service
+/// is deleted at once, and its last revision gets a <see cref="DeferredStop"/>. Pure.
+/// </summary>
+internal static class RemovalOrder
+{
+    /// <summary>Clients remove a stack's services one by one, so a dependent that still exists may be next.</summary>
+    internal static readonly TimeSpan RequestWindow = TimeSpan.FromSeconds(5);
+
+    /// <summary>Beyond its grace period. A task that takes longer to stop is hung.</summary>
+    internal static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(30);
+
+    /// <summary>The whole wait of one service.</summary>
+    internal static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+
+    /// <summary>The changes that remove a service.</summary>
+    public static ImmutableArray<Change> Begin(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        if (state.Level < Formats.Version05 || state.Revision(service.Id, service.Revision) is not { } last
+            || !Dependents.RevisionsOf(state, last).Any(dependent => Awaits(state, last, dependent, now, now)))
+            return [Change.Delete(service)];
+        var stop = new DeferredStop
+        {
+            RemovedAt = now, VirtualAddresses = service.VirtualAddresses, PrimaryAddresses = service.PrimaryAddresses,
+        };
+        // The service must release its addresses before the revision can claim them.
+        return [Change.Delete(service), Change.Update(last with { DeferredStop = stop })];
+    }
+
+    /// <summary>Whether the running tasks of the removed service keep running for now.</summary>
+    public static bool MustWait(StateSnapshot state, ServiceRevision last, DateTimeOffset now) =>
+        last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < Limit && !IsReplaced(state, last)
+        && Dependents.RevisionsOf(state, last).Any(dependent => Awaits(state, last, dependent, stop.RemovedAt, now));
+
+    /// <summary>The ids of the removed services whose stop is deferred.</summary>
+    public static IEnumerable<string> Waiting(StateSnapshot state) => state.ByService.Count == state.Services.Count
+        ? []
+        : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id)
+            && state.RevisionsOf(new(id)).LastOrDefault()?.DeferredStop is not null);
+
+    /// <summary>A removed service as its dependents still reach it: without published ports and domains.</summary>
+    /// <returns>null unless it has tasks that wait for dependents</returns>
+    public static Service? StillServing(StateSnapshot state, ServiceId id)
+    {
+        if (state.RevisionsOf(id).LastOrDefault() is not { DeferredStop: { } stop } last || IsReplaced(state, last)
+            || !state.TasksOf(id).Values.Any(task => MayKeepRunning(task) && !task.Addresses.IsEmpty))
+            return null;
+        var labels = last.Spec.Labels.Remove(GatewayOptions.Domains.Label).Remove(AutoscaleOptions.Policy.Label);
+        return new Service
+        {
+            Id = id, Spec = last.Spec with { Labels = labels }, Revision = last.Number,
+            VirtualAddresses = stop.VirtualAddresses, PrimaryAddresses = stop.PrimaryAddresses,
+        };
+    }
+
+    public static bool MayKeepRunning(ServiceTask task) =>
+        task is { Desired: TaskState.Running, Status.State: TaskState.Starting or TaskState.Running };
+
+    /// <summary>A new service has taken the name, and may need the resources or the data.</summary>
+    private static bool IsReplaced(StateSnapshot state, ServiceRevision last) =>
+        state.In(last.Spec.Namespace).ServiceNamed(last.Spec.Name) is not null;
+
+    private static bool Awaits(
+        StateSnapshot state, ServiceRevision last, ServiceRevision dependent, DateTimeOffset since, DateTimeOffset now)
+    {
+        if (state.Service(dependent.ServiceId) is not null)
+            return StackOf(last) is { } stack && StackOf(dependent) == stack
+                && (now - since).Duration() < RequestWindow;
+        // Such a dependent may have no task, like a finished migration between an application and its database.
+        if (dependent.DeferredStop is not null)
+            return true;
+        var grace = state.StopGraceOf(dependent.ServiceId) ?? Defaults.StopGracePeriod;
+        return state.TasksOf(dependent.ServiceId).Values.Any(task =>
+            task.Status.State is TaskState.Starting or TaskState.Running && !NodeFitness.IsLost(state, task)
+            && (task.Desired <= TaskState.Complete || now - task.Meta.UpdatedAt - StopMargin < grace));
+    }
+
+    private static string? StackOf(ServiceRevision last) => last.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
+}
