@@ -139,14 +139,12 @@ internal sealed class MachinePlannerTests
     public void Removal_needs_force_for_a_node_with_data_or_without_a_successor()
     {
         NodeDto[] nodes = [Node("h1", "manager"), Node("h2", "worker")];
-        ClusterVolumeDto[] volumes = [Volume("db", VolumeCopyDto.Unused), Volume("moved", VolumeCopyDto.Stale)];
+        string[] volumes = ["db"];
         Assert.That(Refusal(() => RemovalPlanner.Plan(nodes[1], true, nodes, volumes, force: false)), Does.Contain("volumes: db\n"));
         Assert.That(RemovalPlanner.Plan(nodes[1], true, nodes, volumes, force: true).Warnings.Single(), Does.EndWith(": db"));
         nodes[0].Spec.Availability = "drain";
         Assert.That(Refusal(() => RemovalPlanner.Plan(nodes[1], true, nodes, [], force: false)), Does.Contain("no other node"));
         Assert.That(Refusal(() => RemovalPlanner.NodeOf(Facts(""), Member("elsewhere"), nodes, _ => true)), Does.Contain("another cluster"));
-
-        static ClusterVolumeDto Volume(string name, string state) => new() { Name = name, Copies = [new() { NodeId = "idh2", State = state }] };
     }
 
     [Test]

@@ -46,6 +46,22 @@ public sealed record LostVolumeDto
     public bool Needed { get; set; }
 }
 
+/// <summary>The data that the removal of a node leaves on its host, in all namespaces that the caller may read.
+/// </summary>
+public sealed record NodeRemovalDto
+{
+    /// <summary>The volumes with a current copy on the node; as <c>blue/data</c> outside the request's namespace.
+    /// </summary>
+    public IReadOnlyList<string> Volumes { get; set; } = [];
+
+    /// <summary>What becomes of the tasks that use these volumes.</summary>
+    public IReadOnlyList<string> VolumeWarnings { get; set; } = [];
+
+    /// <summary>What becomes of the services that keep data in folders of the host.</summary>
+    public IReadOnlyList<string> PathWarnings { get; set; } = [];
+}
+
+[JsonSerializable(typeof(NodeRemovalDto))]
 [JsonSerializable(typeof(NodeReplacementDto))]
 [JsonSerializable(typeof(LostVolumeDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

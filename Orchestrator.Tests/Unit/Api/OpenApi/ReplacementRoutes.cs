@@ -10,6 +10,11 @@ internal static class ReplacementRoutes
 
     public static RouteRow[] Rows { get; } =
     [
+        new("GET /swarmnet/v1/nodes/{id}/removal", "checkNodeRemoval", "List the data that the removal of a node leaves on its host")
+        {
+            Parameters = [new("id", "Name or ID of the node.")], Response = RouteBody.Of(NodeReplacementJson.Wire.NodeRemovalDto),
+            Errors = [400, 404],
+        },
         new($"GET {Path}", "planNodeReplacement", "List the volumes of a dead node with their backups")
         {
             Parameters = [Node], Response = RouteBody.Of(NodeReplacementJson.Wire.NodeReplacementDto),

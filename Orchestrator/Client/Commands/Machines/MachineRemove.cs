@@ -1,7 +1,6 @@
 using Orchestrator.Client.Commands.Clustering;
 using Orchestrator.Client.Commands.Info;
 using Orchestrator.Client.Commands.Nodes;
-using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
@@ -87,27 +86,19 @@ internal sealed class MachineRemove(
         RemovalPlanner.RequireNamed(node, meant);
         if (node is null)
             return new RemovalPlan(null, Leaves: false, DeletesCluster: false);
+        var data = await NodeVolumes.CheckRemovalAsync(run, node.Id, ct);
         var plan = RemovalPlanner.Plan(
-            node, machine.Info?.Swarm.NodeId == node.Id, nodes, await VolumesAsync(node, ct), run.IsOn("--force"));
-        if (!plan.DeletesCluster && !run.IsOn("--force")
-            && await cluster.PathWarningsAsync(node.Id, ct) is { Length: > 0 } paths)
+            node, machine.Info?.Swarm.NodeId == node.Id, nodes, data.Volumes, run.IsOn("--force"));
+        if (!plan.DeletesCluster && !run.IsOn("--force") && data.PathWarnings.Count > 0)
             throw new CliException(
-                ExitCode.Conflict, "services keep data in folders on this host", paths.TrimEnd(),
+                ExitCode.Conflict, "services keep data in folders on this host",
+                string.Join('\n', data.PathWarnings.Select(warning => $"Warning: {warning}")),
                 "Move the data first, or remove the host anyway with --force.");
         return node.Id == entry && !plan.DeletesCluster
             ? throw new CliException(
                 ExitCode.Conflict, "this command reaches the cluster through this manager", null,
                 "Select another manager. To create a context for one: swarmnet --context default machine add USER@HOST")
             : plan;
-    }
-
-    private async Task<List<ClusterVolumeDto>> VolumesAsync(NodeDto node, CancellationToken ct)
-    {
-        List<ClusterVolumeDto> volumes = [];
-        foreach (var view in await NamespaceView.AllAsync(run, ct))
-            volumes.AddRange((await view.Run.Api.ListVolumesAsync(node.Id, ct))
-                .Select(volume => volume with { Name = view.Qualify(volume.Name) }));
-        return volumes;
     }
 
     private async Task RemoveAsync(Machine machine, RemovalPlan plan, CancellationToken ct)

@@ -63,10 +63,10 @@ internal static class RemovalPlanner
     }
 
     /// <param name="nodes">of the cluster, without those that this command removes earlier</param>
-    /// <param name="volumes">those with a copy on the node, by the name to show</param>
+    /// <param name="volumes">the names of those with a current copy on the node</param>
     /// <exception cref="CliException">the removal would lose the quorum, the cluster or data</exception>
     public static RemovalPlan Plan(
-        NodeDto node, bool isMember, IReadOnlyList<NodeDto> nodes, IEnumerable<ClusterVolumeDto> volumes, bool force)
+        NodeDto node, bool isMember, IReadOnlyList<NodeDto> nodes, IEnumerable<string> volumes, bool force)
     {
         var name = NameSearch.NameOf(node);
         var plan = new RemovalPlan(node, isMember, DeletesCluster: nodes.Count == 1);
@@ -83,9 +83,7 @@ internal static class RemovalPlanner
                 "Bring the unreachable managers back, or remove them first: swarmnet node rm --force NODE");
         if (plan.Demotes && reachable == (managers.Count / 2) + 1)
             warnings.Add("afterwards, the failure of one more manager loses the quorum");
-        var held = string.Join(", ", volumes.Where(volume => volume.Copies.Any(copy =>
-            copy.NodeId == node.Id && copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused))
-            .Select(volume => volume.Name));
+        var held = string.Join(", ", volumes);
         if (held.Length > 0 && !force)
             throw Refusal($"{name} holds the data of these volumes: {held}",
                 $"Move them first: swarmnet node drain --move-volumes {name}\n"

@@ -49,6 +49,21 @@ internal static class NodeClient
         static string JsonOf(NodeSpecDto value) => JsonSerializer.Serialize(value, WireJson.Default.NodeSpecDto);
     }
 
+    /// <returns>null before version 0.5</returns>
+    public static async Task<NodeRemovalDto?> CheckNodeRemovalAsync(
+        this ApiClient api, ApiAddress address, string name, CancellationToken ct)
+    {
+        try
+        {
+            var path = ApiQuery.Path("swarmnet/v1/nodes", name, "/removal");
+            return await api.GetAsync(path, () => NodeReplacementJson.Wire.NodeRemovalDto, ct);
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, address))
+        {
+            return null;
+        }
+    }
+
     public static Task RemoveNodeAsync(this ApiClient api, string name, bool force, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.With(ApiQuery.Path("nodes", name), ("force", force ? "1" : null)), ct);
 }

@@ -53,7 +53,7 @@ internal static class NodeDrain
             spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
         var warnings = movesVolumes
             ? await NodeVolumes.MoveWarningsAsync(run, node.Id, ct)
-            : await NodeVolumes.WarningsAsync(run, node.Id, isRemoval: false, ct);
+            : await NodeVolumes.DrainWarningsAsync(run, node.Id, ct);
         var pathWarnings = await run.Api.PathWarningsAsync(node.Id, ct);
         var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(run, node.Id, ct);
         await run.Api.UpdateNodeAsync(node, spec, force: false, ct);

@@ -1,5 +1,3 @@
-using Orchestrator.Client.Commands.Volumes;
-
 namespace Orchestrator.Client.Commands.Nodes;
 
 internal static class NodeRemove
@@ -17,11 +15,23 @@ internal static class NodeRemove
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
     {
-        var warnings = await NodeVolumes.WarningsAsync(run, name, isRemoval: true, ct);
-        warnings += await run.Api.PathWarningsAsync(name, ct);
+        await WarnAsync(run, name, ct);
         await NameSearch.WithHintAsync(run, NodeClient.Kind, name, (id, token) =>
             run.Api.RemoveNodeAsync(id, run.IsOn("--force"), token), ct);
-        run.Error.Write(warnings);
         run.Out.WriteLine(name);
     });
+
+    private static async Task WarnAsync(Invocation run, string name, CancellationToken ct)
+    {
+        try
+        {
+            var data = await NodeVolumes.CheckRemovalAsync(run, name, ct);
+            foreach (var warning in data.VolumeWarnings.Concat(data.PathWarnings))
+                run.WarnOnce(warning);
+        }
+        catch (CliException)
+        {
+            // Older managers track no volumes, and the removal reports all other errors.
+        }
+    }
 }

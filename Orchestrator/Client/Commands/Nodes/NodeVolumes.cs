@@ -6,9 +6,28 @@ namespace Orchestrator.Client.Commands.Nodes;
 /// <summary>Warns about the volumes, in all namespaces, that tasks lose when a node is drained or removed.</summary>
 internal static class NodeVolumes
 {
-    public static Task<string> WarningsAsync(Invocation run, string node, bool isRemoval, CancellationToken ct) =>
-        DescribeAsync(
-            run, node, (view, name, copy) => copy.Slots.Count > 0 ? Warning(view, name, copy, isRemoval) : "", ct);
+    /// <summary>The managers' check of the data that a removal leaves on the host.</summary>
+    public static async Task<NodeRemovalDto> CheckRemovalAsync(Invocation run, string node, CancellationToken ct)
+    {
+        if (await run.Api.CheckNodeRemovalAsync(run.Address, node, ct) is { } data)
+            return data;
+        // Managers before 0.5 only list their volumes.
+        List<string> held = [];
+        foreach (var view in await NamespaceView.AllAsync(run, ct))
+            held.AddRange(
+                from volume in await view.Run.Api.ListVolumesAsync(node, ct)
+                where volume.Copies.Any(copy => copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused)
+                select view.Qualify(volume.Name));
+        return new NodeRemovalDto
+        {
+            Volumes = held,
+            VolumeWarnings = held.ConvertAll(name => $"volume {name} stays on node {node}."),
+            PathWarnings = await run.Api.ListPathWarningsAsync(node, ct),
+        };
+    }
+
+    public static Task<string> DrainWarningsAsync(Invocation run, string node, CancellationToken ct) =>
+        DescribeAsync(run, node, (view, name, copy) => copy.Slots.Count > 0 ? Warning(view, name, copy) : "", ct);
 
     /// <summary>For a drain that takes the volumes along.</summary>
     public static Task<string> MoveWarningsAsync(Invocation run, string node, CancellationToken ct) =>
@@ -41,23 +60,21 @@ internal static class NodeVolumes
         }
     }
 
-    private static string Warning(NamespaceView view, string name, VolumeCopyDto copy, bool isRemoval)
+    private static string Warning(NamespaceView view, string name, VolumeCopyDto copy)
     {
         var text = $"Warning: volume {view.Qualify(name)} stays on node {copy.Node}.";
         var waiting = copy.UsedBy.Except(copy.FailsOver).ToList();
         if (waiting.Count > 0)
         {
             var arguments = view.IsCurrent ? name : $"{name} --namespace {view.Name}";
-            var until = isRemoval ? "the host joins again" : "the node is active again";
-            var advice = isRemoval || copy.NodeState == "down"
+            var advice = copy.NodeState == "down"
                 ? VolumeAdvice.NodeLost(copy.Node, arguments)
                 : VolumeAdvice.Movable(arguments);
-            text += $" {string.Join(", ", waiting)} will wait until {until}. To run elsewhere, {advice}";
+            text += $" {string.Join(", ", waiting)} will wait until the node is active again. To run elsewhere, {advice}";
         }
         if (copy.FailsOver.Count > 0)
             text += $"{(waiting.Count > 0 ? "\n " : "")} {string.Join(", ", copy.FailsOver)} will start elsewhere "
                 + "without its data (volume failover).";
-        var becomesStale = copy.FailsOver.Count > 0 && !isRemoval;
-        return text + "\n" + (becomesStale ? VolumeCalls.OlderNodeWarnings([copy]) : "");
+        return text + "\n" + (copy.FailsOver.Count > 0 ? VolumeCalls.OlderNodeWarnings([copy]) : "");
     }
 }

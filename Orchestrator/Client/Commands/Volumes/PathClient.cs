@@ -52,17 +52,21 @@ internal static class PathClient
             PathJson.Wire.BoundPathsDto, ct);
 
     /// <summary>One line for each service that loses its paths when the node is drained or removed.</summary>
-    public static async Task<string> PathWarningsAsync(this ApiClient api, string node, CancellationToken ct)
+    public static async Task<string> PathWarningsAsync(this ApiClient api, string node, CancellationToken ct) =>
+        string.Concat((await api.ListPathWarningsAsync(node, ct)).Select(warning => $"Warning: {warning}\n"));
+
+    public static async Task<IReadOnlyList<string>> ListPathWarningsAsync(
+        this ApiClient api, string node, CancellationToken ct)
     {
         try
         {
             var bound = await api.GetAsync(
                 ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => PathJson.Wire.BoundPathsDto, ct);
-            return string.Concat(bound.Warnings.Select(warning => $"Warning: {warning}\n"));
+            return bound.Warnings;
         }
         catch (CliException)
         {
-            return ""; // older managers bind no paths, and the node command reports all other errors
+            return []; // older managers bind no paths, and the node command reports all other errors
         }
     }
 }

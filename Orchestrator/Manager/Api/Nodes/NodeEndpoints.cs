@@ -19,6 +19,7 @@ internal sealed class NodeEndpoints(ApiContext context)
         routes.MapGet("/nodes/{id}", InspectAsync).Requires(Verb.Read, "node");
         routes.MapPost("/nodes/{id}/update", UpdateAsync).Requires(Verb.Update, "node");
         routes.MapDelete("/nodes/{id}", RemoveAsync).Requires(Verb.Delete, "node");
+        routes.MapGet("/swarmnet/v1/nodes/{id}/removal", CheckRemovalAsync).Requires(Verb.Delete, "node");
         new ReplacementEndpoints(context).Map(routes);
     }
 
@@ -53,8 +54,19 @@ internal sealed class NodeEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
+        var data = CheckRemoval(manager, http);
         await NodeWrites.RemoveAsync(manager, http.RouteText("id"), http.Flag("force"), http.RequestAborted);
+        Respond.Warn(http, data.VolumeWarnings.Concat(data.PathWarnings));
         await Respond.EmptyAsync(http);
+    }
+
+    private Task CheckRemovalAsync(HttpContext http) => Respond.JsonAsync(
+        http, CheckRemoval(context.RequireManager(http), http), NodeReplacementJson.Wire.NodeRemovalDto);
+
+    private static NodeRemovalDto CheckRemoval(ManagerContext manager, HttpContext http)
+    {
+        var state = manager.Store.Current;
+        return NodeRemoval.Check(state, Lookups.Node(state, http.RouteText("id")), manager.Caller);
     }
 
     private NodeMapper Mapper(ManagerContext manager, StateSnapshot state) =>

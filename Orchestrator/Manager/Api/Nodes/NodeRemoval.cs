@@ -1,0 +1,57 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Manager.Api.Volumes.Paths;
+
+namespace Orchestrator.Manager.Api.Nodes;
+
+/// <summary>
+/// Lists the data that a node takes with it. Its removal deletes none: the rows of the volumes and paths that tasks
+/// need stay, so those tasks wait, and the host gets them back when it joins again. Pure.
+/// </summary>
+internal static class NodeRemoval
+{
+    /// <param name="state">of all namespaces</param>
+    public static NodeRemovalDto Check(StateSnapshot state, Node node, Caller caller)
+    {
+        var view = new VolumeView(state);
+        var copies = state.VolumesOn(node.Id)
+            .Where(copy => copy.IsActive && !view.IsMissing(copy)
+                && caller.Has(new Permission(Verb.Read, "volume"), Namespaces.FromStored(copy.Namespace)))
+            .ToList();
+        var warnings = copies.ConvertAll(copy => WarningOf(copy, view.Describe(copy), caller));
+        if (node.Description.Volumes is { IsFromBackup: true })
+            warnings.Add($"node {node.Description.Hostname} has not reported its volumes since the cluster was "
+                + "restored. A volume that it created after the backup will start empty on another node.");
+        return new NodeRemovalDto
+        {
+            Volumes = copies.ConvertAll(copy => NameOf(copy, caller)),
+            VolumeWarnings = warnings,
+            PathWarnings = caller.Has(new Permission(Verb.Update, "node"))
+                ? [.. PathDiagnosis.WarningsFor(state, node.Id)]
+                : [],
+        };
+    }
+
+    private static string WarningOf(Volume copy, VolumeCopyDto use, Caller caller)
+    {
+        var text = $"volume {NameOf(copy, caller)} stays on node {copy.Hostname}.";
+        if (use.FailsOver.Count > 0)
+            text += $" {string.Join(", ", use.FailsOver)} will start elsewhere without its data (volume failover).";
+        var waiting = use.UsedBy.Except(use.FailsOver).ToList();
+        if (waiting.Count == 0 || copy.Slots.IsEmpty)
+            return text;
+        var space = Namespaces.FromStored(copy.Namespace);
+        var arguments = space == caller.Namespace ? copy.PlainName : $"{copy.PlainName} --namespace {space}";
+        return $"{text} {string.Join(", ", waiting)} will wait until the host joins again. To run elsewhere, "
+            + VolumeAdvice.NodeLost(copy.Hostname, arguments);
+    }
+
+    private static string NameOf(Volume copy, Caller caller)
+    {
+        var space = Namespaces.FromStored(copy.Namespace);
+        return space == caller.Namespace ? copy.PlainName : $"{space}/{copy.PlainName}";
+    }
+}
