@@ -70,7 +70,8 @@ internal static class NodeVolumes
             var advice = copy.NodeState == "down"
                 ? VolumeAdvice.NodeLost(copy.Node, arguments)
                 : VolumeAdvice.Movable(arguments);
-            text += $" {string.Join(", ", waiting)} will wait until the node is active again. To run elsewhere, {advice}";
+            text += $" {string.Join(", ", waiting)} will wait until the node is active again. "
+                + $"To run elsewhere, {advice}";
         }
         if (copy.FailsOver.Count > 0)
             text += $"{(waiting.Count > 0 ? "\n " : "")} {string.Join(", ", copy.FailsOver)} will start elsewhere "

@@ -259,7 +259,8 @@ internal static class ServiceWrites
         ManagerContext manager, string name, CancellationToken ct)
     {
         var before = manager.State;
-        await manager.UntilAcceptedAsync(state => ServiceRemoval.Of(before = state, name, manager.Time.GetUtcNow()), ct);
+        await manager.UntilAcceptedAsync(
+            state => ServiceRemoval.Of(before = state, name, manager.Time.GetUtcNow()), ct);
         return [.. CutoffWarnings.Of(manager.Caller, ServiceRemoval.CutoffsOf(before, name))];
     }
 
