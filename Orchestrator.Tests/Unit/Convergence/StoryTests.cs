@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Tests.Unit.Convergence;
 
@@ -84,7 +85,7 @@ public sealed class StoryTests
                     nodes[words[1]] = words[2];
                     break;
                 case "update":
-                    service = service with { UpdateState = words[1], UpdateMessage = words[2] };
+                    service = service with { UpdateState = words[1], UpdateMessage = words[2], UpdateCode = LegacyErrors.UpdateCodeOf(words[2]) };
                     break;
                 default: // task SLOT NODE STATE DESIRED [REASON], former for one of an earlier specification
                     (words[0] == "former" ? former : tasks).Add(new ObservedTask(int.Parse(words[1], CultureInfo.InvariantCulture), words[2] == "-" ? "" : words[2], words[3], words[4])

@@ -17,6 +17,7 @@ namespace Orchestrator.Tests.Unit.Services;
 /// <item><c>service NAME replicas=3 mode=global|job|global-job …</c>, <c>update NAME …</c>: see <see cref="LifecycleSettings"/>;
 /// <c>secret NAME</c> makes it, or its next version; <c>rollback NAME</c>, <c>promote NAME</c>, <c>abort NAME</c>, <c>remove NAME</c></item>
 /// <item><c>kill NAME.SLOT</c>: its process ends with an error; <c>delete NAME.SLOT</c>: a user deletes the pod</item>
+/// <item><c>reboot NODE</c>: a reboot has ended the node's running tasks, and the node says so</item>
 /// <item><c>deploy NAME …</c>: an update that is part of a deployment</item>
 /// <item><c>fence NODE</c>: the node has stopped its exclusive tasks by itself, and says so</item>
 /// <item><c>leader</c>: another manager leads, and knows what is written only</item>
@@ -69,6 +70,7 @@ internal sealed class LifecycleStory
             case ["kill", var name]: Kill(name); break;
             case ["delete", var name]: Delete(name); break;
             case ["deploy", var name, ..]: Deploy(_plane.State.Service(Id(name))!, settings); break;
+            case ["reboot", var node]: Reboot(new NodeId(node)); break;
             case ["fence", var node]: Fence(new NodeId(node)); break;
             case ["format", var format]: _plane.Propose(new Transaction { Format = int.Parse(format, CultureInfo.InvariantCulture) }); break;
             case ["leader"]: _plane.ChangeLeader(); break;
@@ -89,7 +91,7 @@ internal sealed class LifecycleStory
             _plane.AddNode(name, node =>
                 node with { Description = node.Description with { Abilities = AgentAbilities.TaskFiles | AgentAbilities.ProbesAndFencing | AgentAbilities.Pods } });
         _plane.ChangeNode(name, node => settings.Aggregate(node, Tests.Unit.Scheduling.StorySettings.Apply) is var next
-            && next.Status.State != node.Status.State ? next with { Status = next.Status with { Since = _plane.Now, Message = "" } } : next);
+            && next.Status.State != node.Status.State ? next with { Status = next.Status with { Since = _plane.Now, Message = "", StoredConditions = null } } : next);
     }
 
     private void ChangeCluster((string Key, string Value)[] settings)
@@ -108,6 +110,16 @@ internal sealed class LifecycleStory
         else
             _plane.Apply([.. Revisions.Next(_plane.State, service, service with { Spec = before },
                 UpdateState.RollbackStarted, Revisions.AskedFor, _plane.Now)]);
+    }
+
+    private void Reboot(NodeId node)
+    {
+        foreach (var task in _plane.State.TasksOn(node).Values.Where(task => task.Status.State == TaskState.Running))
+            _plane.Apply(Change.Update(task with
+            {
+                Meta = task.Meta.Touched(_plane.Now),
+                Status = task.Status.WithError("reboot", TaskError.Of(TaskErrorKind.HostEvent)) with { State = TaskState.Failed },
+            }));
     }
 
     private void Fence(NodeId node)

@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "43b4e35c29642b5187b7f3b4a68b56efac2885c67c192c53f68cb4048d09d114";
+    private const string Fingerprint = "1e0365a752b557702e4aa1ba62c15325a67d664d95bb9c1032d9dace7c2bd025";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()

@@ -1,5 +1,7 @@
+using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
+using Orchestrator.Tests.Unit.Pods;
 
 namespace Orchestrator.Tests.Unit.Tasks;
 
@@ -33,6 +35,50 @@ internal sealed class InterruptionTests
         await after.UntilAsync(1, expected);
     }
 
+    [TestCase(143, false, true, TaskErrorKind.HostEvent)]
+    [TestCase(255, false, true, TaskErrorKind.HostEvent)]
+    [TestCase(null, false, true, TaskErrorKind.HostEvent, TestName = "A_container_that_vanishes_in_a_reboot_is_interrupted")]
+    [TestCase(null, false, false, TaskErrorKind.Other, TestName = "A_container_that_is_removed_by_hand_has_failed")]
+    [TestCase(137, true, true, TaskErrorKind.Other, TestName = "An_OOM_kill_before_a_reboot_is_a_failure")]
+    [TestCase(143, false, false, TaskErrorKind.Other)]
+    public async Task The_boot_id_decides_and_not_the_exit_code(int? code, bool isOutOfMemory, bool hasRebooted, TaskErrorKind expected)
+    {
+        var before = await RunningAsync();
+        var saved = before.Records.Single();
+        await before.DisposeAsync();
+        before.Runtime.Exit(First, code);
+        before.Runtime.Change(First, ended => ended with { OutOfMemory = isOutOfMemory });
+        if (code is null)
+            before.Runtime.Lose(First);
+
+        await using var after = await new WorkerRig(before.Clock, before.Runtime)
+            .StartAsync(hasRebooted ? saved with { Boot = "earlier" } : saved);
+        await after.UntilAsync(1, TaskState.Failed);
+        AssertDetails(after.StatusOf(1)!, new TaskError { Kind = expected, IsOutOfMemory = isOutOfMemory });
+    }
+
+    [TestCase(PodRole.Pause, "")]
+    [TestCase("slow", "slow")]
+    public async Task A_pod_is_interrupted_by_the_first_container_that_the_shutdown_ends(string member, string named)
+    {
+        await using var rig = await new WorkerRig().StartAsync();
+        rig.Worker.Apply(Assignments.Complete(1, PodScript.Pod(PodScript.Init("slow"))));
+        await rig.SaysAsync("running init container slow (1 of 1)");
+        rig.IsHostStopping = true;
+        rig.Runtime.Exit(PodScript.Id, 143, member);
+        await rig.ReachAsync(TaskState.Failed);
+        AssertDetails(rig.StatusOf(1)!, new TaskError { Kind = TaskErrorKind.HostEvent, Container = named });
+    }
+
+    [TestCase(false, TaskErrorKind.EngineEvent)]
+    [TestCase(true, TaskErrorKind.Other)]
+    public void An_end_during_an_engine_outage_is_an_interruption_unless_a_probe_had_failed(bool isUnhealthy, TaskErrorKind expected)
+    {
+        var task = TaskRecord.New(Assignments.Writer()) with { Status = new() { State = TaskState.Running }, Unhealthy = isUnhealthy };
+        var status = new EngineOutage(EngineOutage.Grace, IsStopped: true).StatusOf(task, isDead: true, DateTimeOffset.UnixEpoch);
+        AssertDetails(status!, TaskError.Of(expected));
+    }
+
     [Test]
     public async Task A_writer_does_not_start_beside_the_container_of_an_ended_task()
     {
@@ -49,6 +95,13 @@ internal sealed class InterruptionTests
             rig.Runners.Find(First)!.View.Seen is ContainerFinding.Seen { Container.State: ContainerState.Exited });
         rig.Runners.Find(Assignments.Id(2))!.Retry();
         await rig.UntilAsync(2, TaskState.Running);
+    }
+
+    /// <summary>While a manager has version 0.4, only the text is stored, and must mean the same.</summary>
+    private static void AssertDetails(TaskStatus status, TaskError expected)
+    {
+        Assert.That(status.StoredDetails, Is.EqualTo(expected));
+        Assert.That(ReleasedTexts.DetailsOf(status), Is.EqualTo(expected));
     }
 
     private static async Task<WorkerRig> RunningAsync()

@@ -26,6 +26,9 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
 
     public string UpdateMessage { get; init; } = "";
 
+    /// <inheritdoc cref="UpdateStatusDto.Code"/>
+    public string? UpdateCode { get; init; }
+
     /// <summary>The update waits because that was asked for: its first tasks do well.</summary>
     public bool IsCanary { get; init; }
 
@@ -46,16 +49,13 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = ImmutableDictionary<string, string>.Empty;
 
     /// <summary>The managers hold the update back; <see cref="UpdateMessage"/> names the job.</summary>
-    public bool IsHeld => UpdateMessage.StartsWith("update waits for ", StringComparison.Ordinal);
+    public bool IsHeld => UpdateCode == UpdateStatusDto.Held;
 
     /// <summary>No task has run the new version; <see cref="UpdateMessage"/> says why.</summary>
-    public bool IsUnverified =>
-        UpdateMessage.StartsWith("update completed, but was not verified", StringComparison.Ordinal);
+    public bool IsUnverified => UpdateCode == UpdateStatusDto.Unverified;
 
     /// <summary><see cref="UpdateMessage"/> has the progress or the result of the canary analysis.</summary>
-    public bool IsAnalyzed =>
-        (UpdateState == "updating" && UpdateMessage.StartsWith("canary ", StringComparison.Ordinal))
-        || UpdateMessage.StartsWith("update completed: canary ", StringComparison.Ordinal);
+    public bool IsAnalyzed => UpdateCode is UpdateStatusDto.CanaryAnalysis or UpdateStatusDto.CanaryPromoted;
 
     public bool IsJob => Kind is ServiceKind.ReplicatedJob or ServiceKind.GlobalJob;
 

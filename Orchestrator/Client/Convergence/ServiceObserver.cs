@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Nodes;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Syntax;
+using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
@@ -77,6 +78,8 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         {
             UpdateState = service.UpdateStatus?.State ?? "",
             UpdateMessage = service.UpdateStatus?.Message ?? "",
+            UpdateCode = service.UpdateStatus?.Code
+                ?? LegacyErrors.UpdateCodeOf(service.UpdateStatus?.Message ?? ""),
             IsCanary = service.UpdateStatus?.Canary > 0,
             FirstDue = firstDue,
             Outcome = last?.Outcome ?? "",

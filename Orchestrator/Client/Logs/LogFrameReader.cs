@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Logs;
 
@@ -37,7 +38,7 @@ internal static class LogFrameReader
             var payload = new byte[length];
             if (!await FillAsync(stream, payload, ct) && length > 0)
                 throw CutOff();
-            if (header[0] == SystemError && !payload.AsSpan().StartsWith("incomplete log: "u8))
+            if (header[0] == SystemError && !LegacyErrors.IsIncompleteLog(payload))
                 throw new CliException(
                     ExitCode.Failed, $"the daemon ended the log: {Encoding.UTF8.GetString(payload).Trim()}");
             yield return new ReceivedLogLine((ReceivedStream)header[0], payload);

@@ -1,8 +1,10 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Client.Transport;
 
 /// <summary>
-/// Interprets the messages of servers that send no error code. Nothing else in the CLI matches on error text.
-/// The phrases are those of released versions: new errors need no entry.
+/// Interprets the messages of servers that send no error code or field. Nothing else in the CLI matches on their text.
+/// The phrases are those of released versions: new messages need no entry.
 /// </summary>
 internal static class LegacyErrors
 {
@@ -35,6 +37,31 @@ internal static class LegacyErrors
     /// <summary>Within a namespace, the client has replaced the error.</summary>
     public static bool IsUnknownRoute(CliException error, ApiAddress address) =>
         IsUnknownRoute(error) || error.Message == ApiErrors.NoNamespaces(address).Message;
+
+    /// <summary>Version 0.4 and earlier send no <see cref="UpdateStatusDto.Code"/>.</summary>
+    public static string? UpdateCodeOf(string message)
+    {
+        if (Starts("update waits for "))
+            return UpdateStatusDto.Held;
+        if (Starts("update completed, but was not verified"))
+            return UpdateStatusDto.Unverified;
+        if (Starts("canary promoted: ") || Starts("update completed: canary "))
+            return UpdateStatusDto.CanaryPromoted;
+        return Starts("canary analysis: ") ? UpdateStatusDto.CanaryAnalysis : null;
+
+        bool Starts(string start) => message.StartsWith(start, StringComparison.Ordinal);
+    }
+
+    /// <summary>Version 0.4 and earlier send no <see cref="TaskStatusDto.Restarting"/>.</summary>
+    public static bool IsRestarting(TaskStatusDto status) =>
+        status.Err?.StartsWith("restarting: ", StringComparison.Ordinal) == true;
+
+    /// <summary>Version 0.4 and earlier send no <see cref="TaskStatusDto.UploadsNotApplied"/>.</summary>
+    public static bool HasUnappliedUploads(TaskStatusDto status) =>
+        status.Notice?.StartsWith(UploadNames.NotApplied, StringComparison.Ordinal) == true;
+
+    /// <summary>Needed for all versions: the error frame of Docker's log stream has only a text.</summary>
+    public static bool IsIncompleteLog(ReadOnlySpan<byte> error) => error.StartsWith("incomplete log: "u8);
 
     /// <summary>Any word of the message may be the name of a conflicting service.</summary>
     public static string[] PossibleNames(string message) => message.Split(' ', '\'', ',', ':');

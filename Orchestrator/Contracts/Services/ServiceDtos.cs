@@ -58,6 +58,11 @@ public sealed record VirtualIpDto
 
 public sealed record UpdateStatusDto
 {
+    public const string Held = "held";
+    public const string CanaryAnalysis = "canary_analysis";
+    public const string CanaryPromoted = "canary_promoted";
+    public const string Unverified = "unverified";
+
     /// <summary>
     /// <c>updating</c>, <c>paused</c>, <c>completed</c>, <c>rollback_started</c>, <c>rollback_paused</c>,
     /// <c>rollback_completed</c>.
@@ -69,6 +74,12 @@ public sealed record UpdateStatusDto
     public DateTimeOffset? CompletedAt { get; set; }
 
     public string? Message { get; set; }
+
+    /// <summary>
+    /// Not in Docker's API: what the message reports. <c>held</c>, <c>canary_analysis</c>, <c>canary_promoted</c>,
+    /// <c>unverified</c>, or absent.
+    /// </summary>
+    public string? Code { get; set; }
 
     /// <summary>It is paused after so many tasks because that was asked for, and nothing failed.</summary>
     public int? Canary { get; set; }

@@ -56,8 +56,14 @@ public sealed record TaskStatusDto
 
     public string? Err { get; set; }
 
+    /// <summary>Not in Docker's API: true if the main container has exited and waits for a restart in place.</summary>
+    public bool? Restarting { get; set; }
+
     /// <summary>Not in Docker's API: a remark that is no error, such as the use of a cached image.</summary>
     public string? Notice { get; set; }
+
+    /// <summary>Not in Docker's API: true if <see cref="Notice"/> names a volume without its uploaded files.</summary>
+    public bool? UploadsNotApplied { get; set; }
 
     /// <summary>Not in Docker's API: risks to the task's data. <see cref="Notice"/> includes them.</summary>
     public IReadOnlyList<string>? Warnings { get; set; }

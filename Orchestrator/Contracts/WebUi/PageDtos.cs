@@ -130,6 +130,9 @@ public sealed record TaskRowDto
     /// <summary>Why it waits, or failed.</summary>
     public string? Error { get; set; }
 
+    /// <summary>True if it waits because its slot keeps failing; otherwise absent.</summary>
+    public bool? CrashLoop { get; set; }
+
     public int? ExitCode { get; set; }
 
     public ulong Revision { get; set; }

@@ -255,7 +255,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     }
 
     private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
-        $"{VolumeLineage.ReplacedWarning}, so its earlier snapshots are kept and remain the default of a restore. "
+        $"{ReleasedTexts.VolumeReplaced}, so its earlier snapshots are kept and remain the default of a restore. "
         + "Restore one, or accept the current data with swarmnet volume backup --accept "
         + BackupCatalog.Arguments(member.Namespace, member.Volume));
 

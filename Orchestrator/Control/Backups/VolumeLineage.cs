@@ -8,9 +8,6 @@ namespace Orchestrator.Control.Backups;
 /// </summary>
 internal sealed class VolumeLineage
 {
-    /// <summary>Earlier versions stored this warning too: do not reword it.</summary>
-    public const string ReplacedWarning = "the volume was replaced";
-
     private readonly ClusterId _cluster;
     private readonly Volume? _copy;
     private readonly BackupRun[] _succeeded;
@@ -86,7 +83,7 @@ internal sealed class VolumeLineage
     {
         var untagged = _snapshots.Where(one => !SnapshotNames.HasLineage(one)).ToList();
         var warned = untagged.FindAll(one => _succeeded.Any(run => !run.IsRestore && SnapshotNames.IsOf(one, run)
-            && run.Warning.Contains(ReplacedWarning, StringComparison.Ordinal)));
+            && ReleasedTexts.FoundReplacedVolume(run)));
         List<ResticSnapshot> found = [.. warned];
         // The runs cover only the newest snapshots of the replacement.
         if (warned.Count > 0 && _copy is { Origin: "" } && _succeeded[^1].Lineage != _copy.Lineage)

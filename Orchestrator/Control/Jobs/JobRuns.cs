@@ -147,7 +147,8 @@ internal static class JobRuns
     {
         var tasks = plan.Wanted.Where(task => task.Run == run.Number).ToArray();
         var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
-        var failures = failed.Length + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
+        var failures = failed.Count(TaskEnds.Counts)
+            + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
             return Ended(
                 JobOutcome.Failed, $"{failures} tasks failed, exceeding the backoff limit of {limit}{Last(failed)}");

@@ -6,8 +6,6 @@ namespace Orchestrator.Control.Services;
 /// <summary>Selects the tasks that show why services do not converge. Pure.</summary>
 internal static class FailureCauses
 {
-    private const string NotReady = "not ready: ";
-
     /// <summary>The latest failure of each service, and of each service that one of them waits for.</summary>
     public static IEnumerable<ServiceTask> Of(StateSnapshot state, IEnumerable<Service> services, DateTimeOffset now)
     {
@@ -25,34 +23,13 @@ internal static class FailureCauses
     }
 
     /// <summary>The task continues, but a probe fails or one of its containers is being restarted.</summary>
-    public static bool IsDegraded(ServiceTask task)
-    {
-        if (task is not { Desired: <= TaskState.Complete, Status.State: TaskState.Starting or TaskState.Running })
-            return false;
-        // Agents of all versions report this only in the error, which they also set during a normal start or stop.
-        var error = task.Status.Error;
-        if (StartsWith($"{NotReady}waiting ") || StartsWith($"{NotReady}starting again")
-            || (ContainerOf(task) is { } name && error == $"{NotReady}sidecar {name} is starting"))
-            return false;
-        return StartsWith(NotReady) || StartsWith("restarting: ") || StartsWith("sidecar ");
-
-        bool StartsWith(string prefix) => error.StartsWith(prefix, StringComparison.Ordinal);
-    }
+    public static bool IsDegraded(ServiceTask task) =>
+        task is { Desired: <= TaskState.Complete, Status.State: TaskState.Starting or TaskState.Running }
+        && task.Status.Details.Kind is TaskErrorKind.NotReady or TaskErrorKind.Restarting;
 
     /// <returns>the init container or sidecar that the task's error is about; null for the main container</returns>
-    public static string? ContainerOf(ServiceTask task)
-    {
-        var error = task.Status.Error;
-        if (error.StartsWith(NotReady, StringComparison.Ordinal))
-            error = error[NotReady.Length..];
-        var name = error.Split([' ', ':'], 4) switch
-        {
-            ["sidecar", var sidecar, ..] => sidecar,
-            ["init", "container", var init, ..] => init,
-            _ => null,
-        };
-        return task.Status.Containers.FirstOrDefault(container => container.Name == name)?.Name;
-    }
+    public static string? ContainerOf(ServiceTask task) =>
+        task.Status.Details.Container is { Length: > 0 } name ? name : null;
 
     /// <summary>Failures of the current template in slots that have not recovered.</summary>
     private static IEnumerable<ServiceTask> Unresolved(StateSnapshot state, Service service, DateTimeOffset now)

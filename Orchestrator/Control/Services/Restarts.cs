@@ -39,6 +39,8 @@ internal static class Restarts
             return null;
         // By the managers' clock: a node's own may be wrong by any amount.
         var end = ended.Meta.UpdatedAt;
+        if (!TaskEnds.Counts(ended))
+            return AfterInterruption(ended, end);
         var attempts = Counted(ended, policy, end);
         if (policy?.MaxAttempts is { } most and > 0 && (ulong)attempts.Length >= most)
             return null;
@@ -52,6 +54,19 @@ internal static class Restarts
             Failures = failures,
             Attempts = attempts.Add(end),
             Failed = ended.Run == 0 ? 0 : (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1,
+        };
+    }
+
+    /// <summary>
+    /// Uses no attempt and adds no backoff. The short delay spares a host that is shutting down a loop of starts.
+    /// </summary>
+    private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
+    {
+        var moved = Replacement.Move(ended, end + LeastAfterSuccess);
+        return moved with
+        {
+            Failures = RanStably(ended) ? 0 : moved.Failures,
+            Failed = ended.Run == 0 ? 0 : moved.Failed + ended.Status.Restarts,
         };
     }
 

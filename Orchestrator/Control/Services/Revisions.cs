@@ -17,7 +17,7 @@ internal static class Revisions
     public const string InProgress = "update in progress";
 
     /// <summary>What a rollback says that nothing has failed for.</summary>
-    public const string AskedFor = "manually requested rollback";
+    public const string AskedFor = ReleasedTexts.RollbackRequested;
 
     /// <summary>Newest revisions that stay although no task runs them.</summary>
     private const int Kept = 10;
@@ -83,7 +83,7 @@ internal static class Revisions
     private static UpdateStatus? Resumed(UpdateStatus? status, DateTimeOffset now) => status switch
     {
         { State: UpdateState.Paused, HasFailed: true } or { State: UpdateState.RollbackPaused } =>
-            status with { State = UpdateState.Updating, StartedAt = now, HasFailed = false, Message = InProgress },
+            status.WithMessage(InProgress) with { State = UpdateState.Updating, StartedAt = now, HasFailed = false },
         _ => status,
     };
 
@@ -93,7 +93,8 @@ internal static class Revisions
     {
         if (old.Spec.Mode.IsJob || (begins == UpdateState.Updating && state.Level < Formats.UpdateProgress))
             return null;
-        var begun = Begun(state, old, template, begins, message, now);
+        var reason = begins == UpdateState.RollbackStarted ? UpdateReason.Requested : UpdateReason.None;
+        var begun = Begun(state, old, template, begins, message, now, reason);
         if (begins != UpdateState.Updating || state.Level < Formats.Lifecycle)
             return begun;
         if (template != old.TemplateRevision)
@@ -126,7 +127,8 @@ internal static class Revisions
     /// </summary>
     /// <returns>empty: there is no way back</returns>
     public static ImmutableArray<Change> Back(
-        StateSnapshot state, Service service, string message, DateTimeOffset now)
+        StateSnapshot state, Service service, string message, DateTimeOffset now,
+        UpdateReason reason = UpdateReason.None)
     {
         if (service.UpdateStatus?.From is not { } number || number == service.TemplateRevision
             || state.Revision(service.Id, number) is not { } before)
@@ -141,7 +143,7 @@ internal static class Revisions
             TemplateRevision = number,
             PreviousRevision = null,
             RegistryAuth = AuthFor(spec, service),
-            UpdateStatus = Begun(state, service, number, UpdateState.RollbackStarted, message, now),
+            UpdateStatus = Begun(state, service, number, UpdateState.RollbackStarted, message, now, reason),
         };
         if (!ServiceClaims.TryAllocate(state, wanted, out var back, out _))
             return [];
@@ -182,23 +184,24 @@ internal static class Revisions
     };
 
     /// <summary>An update that was to wait after its first tasks goes on.</summary>
-    public static Change Promoted(Service service, DateTimeOffset now, string message = InProgress) =>
+    public static Change Promoted(Service service, DateTimeOffset now) =>
         Change.Update(service with
         {
-            Meta = service.Meta.Touched(now),
-            UpdateStatus = service.UpdateStatus! with
-            {
-                State = UpdateState.Updating, Canary = 0, HasFailed = false, Message = message,
-            },
+            Meta = service.Meta.Touched(now), UpdateStatus = Promoted(service.UpdateStatus!).WithMessage(InProgress),
         });
+
+    public static UpdateStatus Promoted(UpdateStatus status) =>
+        status with { State = UpdateState.Updating, Canary = 0, HasFailed = false };
 
     /// <summary>The status of an update, or of a rollback, that begins.</summary>
     /// <param name="service">before it</param>
     /// <param name="template">what its tasks are to run</param>
     public static UpdateStatus Begun(
-        StateSnapshot state, Service service, ulong template, UpdateState begins, string message, DateTimeOffset now)
+        StateSnapshot state, Service service, ulong template, UpdateState begins, string message, DateTimeOffset now,
+        UpdateReason reason)
     {
-        var status = new UpdateStatus { State = begins, StartedAt = now, Message = message };
+        var status = Formats.ToStore(
+            new UpdateStatus { State = begins, StartedAt = now }.WithMessage(message, reason), state.Level);
         if (state.Level < Formats.Lifecycle)
             return status;
         // What an unfinished update tried has not proven itself.

@@ -41,9 +41,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
             var started = task.RunningSince ?? task.Meta.CreatedAt;
             return started > began ? started : began;
         }
-        return task.Status.State is TaskState.Failed or TaskState.Rejected or TaskState.Complete
-            ? task.Meta.UpdatedAt
-            : null;
+        return TaskEnds.HasFailed(task) || task.Status.State == TaskState.Complete ? task.Meta.UpdatedAt : null;
     }
 
     /// <summary>The slot's retries have come to an end without a ready pod.</summary>

@@ -17,15 +17,11 @@ internal static class UpdateGate
         if (Awaited(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
             return WithBlockedStops(state, service);
         var name = awaited.Spec.Name;
-        return OutcomeOf(state, awaited) == JobOutcome.Open
-            ? service.UpdateStatus! with { Message = $"update waits for {name} to complete" }
-            : service.UpdateStatus! with
-            {
-                State = UpdateState.Paused,
-                HasFailed = true,
-                Canary = 0,
-                Message = $"update paused due to failure of {name}; it continues when a new run of {name} completes",
-            };
+        if (OutcomeOf(state, awaited) == JobOutcome.Open)
+            return service.UpdateStatus!.WithMessage($"update waits for {name} to complete", UpdateReason.Held);
+        var paused = service.UpdateStatus!.WithMessage(
+            $"update paused due to failure of {name}; it continues when a new run of {name} completes");
+        return paused with { State = UpdateState.Paused, HasFailed = true, Canary = 0 };
     }
 
     /// <summary>The jobs that hold the service's update back.</summary>
@@ -41,9 +37,11 @@ internal static class UpdateGate
         if (service.UpdateStatus is not { IsUnderWay: true } status
             || new BlockedStops(state).ReasonOfUpdate(service) is not { } reason)
             return service.UpdateStatus;
-        var subject = status.State == UpdateState.Updating ? "update" : $"{status.Message}; rollback";
-        // Clients recognize a held update by the words "update waits for".
-        return status with { Message = $"{subject} waits for a task that cannot stop yet: {reason}" };
+        var wait = $"waits for a task that cannot stop yet: {reason}";
+        // Clients of version 0.4 recognize a held update by the words "update waits for".
+        return status.State == UpdateState.Updating
+            ? status.WithMessage($"update {wait}", UpdateReason.Held)
+            : status.WithMessage($"{status.Message}; rollback {wait}");
     }
 
     /// <summary>Of the last run that a user caused. A later scheduled run counts only if it succeeds.</summary>

@@ -205,7 +205,7 @@ internal sealed class UpdateProgress
             && task.Status.Serves && task.RunningSince + Trial <= _plan.Now);
 
     private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
-        && (task.Status.State is TaskState.Failed or TaskState.Rejected || IsGivenUp(task));
+        && (TaskEnds.HasFailed(task) || IsGivenUp(task));
 
     /// <summary>
     /// The update has failed, and the task that it made does not run: what worked gets its slot back.
@@ -248,17 +248,12 @@ internal sealed class UpdateProgress
         var culprit = LastOf(failed);
         var why = $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}";
         if (_status.State == UpdateState.RollbackStarted)
-            return [Becomes(_status with { State = UpdateState.RollbackPaused, Message = $"rollback paused {why}" })];
+            return [Becomes(_status.WithMessage($"rollback paused {why}") with { State = UpdateState.RollbackPaused })];
         if (Policy.FailureAction == FailureAction.Rollback
             && Revisions.Back(_plan.State, _service, $"update rolled back {why}", _plan.Now) is { IsEmpty: false } back)
             return back;
-        return
-        [
-            Becomes(_status with
-            {
-                State = UpdateState.Paused, HasFailed = true, Message = $"update paused {why}",
-            }),
-        ];
+        var paused = _status.WithMessage($"update paused {why}");
+        return [Becomes(paused with { State = UpdateState.Paused, HasFailed = true })];
     }
 
     /// <summary>One task for each slot in which a new one has failed.</summary>
@@ -308,30 +303,39 @@ internal sealed class UpdateProgress
         var stuck = Successors().Values.Where(task => Restarts.IsLast(_plan.State, task)).Concat(failed)
             .Select(task => task.Place).ToHashSet();
         if (_plan.Wanted.Any(task => IsOnItsWay(task) && !stuck.Contains(task.Place)))
-            return IsCanaryDone
-                ? Becomes(_status with
-                {
-                    State = UpdateState.Paused,
-                    Message = $"{CanaryCount} of {_plan.Wanted.Length} tasks run the "
-                        + "new template, the others are waiting for promotion: swarmnet service promote "
-                        + $"{_service.Spec.Name}{Namespaces.Flag(_service.Namespace)}, or abort",
-                })
-                : null;
+            return IsCanaryDone ? Becomes(AwaitingPromotion(_status)) : null;
         var watched = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
         if (watched is { } until && IsAhead(until))
             return null;
-        var (state, message) = _status.State == UpdateState.Updating
-            ? (UpdateState.Completed, "update completed")
-            : (UpdateState.RollbackCompleted, "rollback completed");
-        // A failed update has no way back any more; why it failed is still to be read.
-        var why = _service.PreviousRevision is null && _status.Message != Revisions.AskedFor ? $": {_status.Message}"
-            : failed.Length > 0 ? $", but {failed.Length} of its tasks failed, the last one{Reason(LastOf(failed))}"
-            : _status.Message.StartsWith(CanaryAnalysis.PromotedPrefix, StringComparison.Ordinal)
-                ? $": {_status.Message}"
-            : "";
+        return Becomes(Completed(_status, failed, isUnverified) with
+        {
+            State = _status.State == UpdateState.Updating ? UpdateState.Completed : UpdateState.RollbackCompleted,
+            CompletedAt = _plan.Now,
+        });
+    }
+
+    private UpdateStatus AwaitingPromotion(UpdateStatus status)
+    {
+        var message = $"{CanaryCount} of {_plan.Wanted.Length} tasks run the new template, the others are waiting for "
+            + $"promotion: swarmnet service promote {_service.Spec.Name}{Namespaces.Flag(_service.Namespace)}, "
+            + "or abort";
+        return status.WithMessage(message) with { State = UpdateState.Paused };
+    }
+
+    private UpdateStatus Completed(UpdateStatus status, ServiceTask[] failed, bool isUnverified)
+    {
+        var done = status.State == UpdateState.Updating ? "update completed" : "rollback completed";
         if (isUnverified)
-            why = ", but was not verified: the namespace's quota allows no task";
-        return Becomes(_status with { State = state, CompletedAt = _plan.Now, Message = message + why });
+            return status.WithMessage(
+                $"{done}, but was not verified: the namespace's quota allows no task", UpdateReason.Unverified);
+        var isPromoted = status.Reason == UpdateReason.CanaryPromoted;
+        // A failed update has no way back any more; why it failed is still to be read.
+        var hasNoWayBack = _service.PreviousRevision is null && status.Reason != UpdateReason.Requested;
+        if (hasNoWayBack || (isPromoted && failed.Length == 0))
+            return status.WithMessage($"{done}: {status.Message}", isPromoted ? status.Reason : UpdateReason.None);
+        return status.WithMessage(failed.Length == 0
+            ? done
+            : $"{done}, but {failed.Length} of its tasks failed, the last one{Reason(LastOf(failed))}");
     }
 
     /// <summary>Made by this update, or since it began.</summary>
@@ -345,7 +349,7 @@ internal sealed class UpdateProgress
         if (task is { Status.Restarts: > 0, Suspension: null } && !(task.Meta.UpdatedAt - task.RunningSince >= Monitor))
             return true;
         if (task.Status.State.IsTerminal())
-            return !(task.Meta.UpdatedAt - task.RunningSince >= Monitor)
+            return TaskEnds.Counts(task) && !(task.Meta.UpdatedAt - task.RunningSince >= Monitor)
                 && !(task.Status.State == TaskState.Complete && Restarts.IsLast(_plan.State, task));
         // A prepared task waits for the managers' word, which comes when the one before it has stopped.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
@@ -382,6 +386,8 @@ internal sealed class UpdateProgress
         return true;
     }
 
-    private Change Becomes(UpdateStatus status) =>
-        Change.Update(_service with { Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = status });
+    private Change Becomes(UpdateStatus status) => Change.Update(_service with
+    {
+        Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = Formats.ToStore(status, _plan.State.Level),
+    });
 }

@@ -150,9 +150,9 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     {
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus: null, Job: null } service)
             return false;
-        var states = state.TasksOf(service.Id).Values.Select(task => task.Status.State).ToHashSet();
-        return states.Overlaps([TaskState.Failed, TaskState.Rejected])
-            && !states.Overlaps([TaskState.Running, TaskState.Complete, TaskState.Shutdown])
+        var tasks = state.TasksOf(service.Id).Values;
+        return tasks.Any(TaskEnds.HasFailed)
+            && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown)
             && All.LastOrDefault(one => one.Number < revision.Number) is { } earlier
             && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
     }

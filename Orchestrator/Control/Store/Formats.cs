@@ -76,6 +76,14 @@ public static class Formats
         return format;
     }
 
+    /// <summary>While a manager has version 0.4 or earlier, only the message says why.</summary>
+    internal static UpdateStatus ToStore(UpdateStatus status, int level) =>
+        level < Version05 ? status.WithMessage(status.Message) : status;
+
+    /// <inheritdoc cref="ToStore(UpdateStatus, int)"/>
+    internal static Node ToStore(Node node, int level) =>
+        level < Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
+
     // Each rule below tests the newest format first.
 
     internal static int OfCluster(Cluster cluster) => cluster switch
@@ -92,6 +100,7 @@ public static class Formats
 
     internal static int OfNode(Node node) => node switch
     {
+        { Status.StoredConditions: not null } => Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
         { Description.Networking.ProxyError.Length: > 0 } => Gateway,
@@ -147,6 +156,7 @@ public static class Formats
 
     internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
     {
+        { UpdateStatus: { StoredReason: not UpdateReason.None } or { StoredWait.Length: > 0 } } => Version05,
         { PrimaryAddresses.IsEmpty: false } => DataSafety,
         { UpdateStatus: { From: not null } or { Slots: not 0 } } or { Job: not null } => Lifecycle,
         { PreviousRegistryAuth.Length: > 0 } => Images,
@@ -164,6 +174,8 @@ public static class Formats
 
     internal static int OfTask(ServiceTask task) => task switch
     {
+        { Status: { StoredDetails: not null } or { StoredTrial: not TrialHolder.None } } => Version05,
+        { Status.HasUnappliedUploads: true } => Version05,
         { StartsAfter: not null } or { IsIsolated: true } => DataSafety,
         { Status.IsPrimary: true } or { PromotionIndex: > 0 } => DataSafety,
         { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,

@@ -19,8 +19,6 @@ internal sealed record CanaryVerdict(CanaryStep Step, string Reason);
 /// <summary>Promotes or rolls back a canary by its error rate against the old revision's. Pure.</summary>
 internal static class CanaryAnalysis
 {
-    public const string PromotedPrefix = "canary promoted: ";
-
     /// <summary>Fewer failures are no evidence, whatever their share.</summary>
     private const int MinFailures = 5;
 
@@ -53,26 +51,30 @@ internal static class CanaryAnalysis
         switch (step)
         {
             case CanaryStep.Promote:
-                return [Revisions.Promoted(service, now, PromotedPrefix + text)];
+                return Becomes(Revisions.Promoted(status)
+                    .WithMessage(ReleasedTexts.CanaryPromoted + text, UpdateReason.CanaryPromoted));
             case CanaryStep.RollBack when
                 Revisions.Back(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } back:
                 return back;
             case CanaryStep.RollBack or CanaryStep.Pause:
-                return Becomes(status with
-                {
-                    State = UpdateState.Paused, HasFailed = true,
-                    Message = $"canary not promoted: {text}; to continue: swarmnet service promote "
-                        + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}",
-                });
+                var paused = status.WithMessage($"canary not promoted: {text}; to continue: swarmnet service promote "
+                    + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}");
+                return Becomes(paused with { State = UpdateState.Paused, HasFailed = true });
             default:
-                var message = $"canary analysis: {text}";
-                var isNews = !status.Message.StartsWith($"canary analysis: {reason} (", StringComparison.Ordinal)
-                    || (message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
-                return isNews ? Becomes(status with { State = UpdateState.Updating, Message = message }) : [];
+                var waiting = status.WithMessage(ReleasedTexts.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
+                var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : ReleasedTexts.WaitOf(status);
+                var isNews = reason != lastWait
+                    || (waiting.Message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
+                return isNews ? Becomes(waiting with { State = UpdateState.Updating, StoredWait = reason }) : [];
         }
 
         ImmutableArray<Change> Becomes(UpdateStatus next) =>
-            [Change.Update(service with { Meta = service.Meta.Touched(now), UpdateStatus = next })];
+        [
+            Change.Update(service with
+            {
+                Meta = service.Meta.Touched(now), UpdateStatus = Formats.ToStore(next, state.Level),
+            }),
+        ];
     }
 
     public static CanaryVerdict Judge(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Traffic;
@@ -79,7 +80,7 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
     private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
         task.Restart is { Failures: > 0 } restart
         && (state.Task(restart.Replaces) is { } former
-            ? former.Status.State == TaskState.Failed
+            ? former.Status.State == TaskState.Failed && TaskEnds.Counts(former)
             : task.RunningSince is null);
 
     private sealed record NodeTotals(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)

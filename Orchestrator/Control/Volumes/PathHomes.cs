@@ -82,7 +82,7 @@ internal static class PathHomes
             return;
         }
         if (task.Status.State != TaskState.Rejected || id != home.NodeId
-            || !home.Paths.Any(path => task.Status.Error.Contains(path.Source, StringComparison.Ordinal))
+            || !home.Paths.Any(path => task.Status.CannotMount(path.Source))
             || home.Alternatives.Select(state.Node).FirstOrDefault(one => one is { TakesTasks: true }) is not { } next)
             return;
         var group = WithSharers([row], RecordsIn(state, spec.Namespace).Select(Current));

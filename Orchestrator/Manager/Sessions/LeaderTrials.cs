@@ -9,14 +9,14 @@ namespace Orchestrator.Manager.Sessions;
 /// </summary>
 internal static class LeaderTrials
 {
-    private const string Message = "the leader checks that the task listens and keeps running";
-
-    public static bool Holds(ServiceTask? task) => task?.Status is { State: TaskState.Starting, Message: Message };
+    public static bool Holds(ServiceTask? task) =>
+        task?.Status is { State: TaskState.Starting, Trial: TrialHolder.Leader };
 
     /// <summary>The report that was held back. The agent does not repeat it.</summary>
     public static ReportedStatus ReportOf(ServiceTask task) => new(task.NodeId!.Value, new TaskStatusUpdate
     {
-        TaskId = task.Id, Status = task.Status with { State = TaskState.Running, Message = "started" },
+        TaskId = task.Id,
+        Status = task.Status with { State = TaskState.Running, Message = "started", StoredTrial = TrialHolder.None },
     });
 
     /// <returns>the status to store</returns>
@@ -32,6 +32,11 @@ internal static class LeaderTrials
         var isOver = Holds(task) && (now >= since + trial || now < since);
         return isOver && listens && reported.Serves && reported.Detected == task.Status.Detected
             ? reported
-            : reported with { State = TaskState.Starting, Message = Message };
+            : reported with
+            {
+                State = TaskState.Starting,
+                Message = ReleasedTexts.LeaderTrial,
+                StoredTrial = state.Level < Formats.Version05 ? TrialHolder.None : TrialHolder.Leader,
+            };
     }
 }

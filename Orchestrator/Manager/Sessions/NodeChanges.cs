@@ -9,7 +9,6 @@ namespace Orchestrator.Manager.Sessions;
 internal static class NodeChanges
 {
     public const string HeartbeatFailure = "heartbeat failure";
-    public const string Left = NodeStatus.Left;
 
     /// <summary>The node has a session.</summary>
     /// <param name="address">IP address that the manager sees</param>
@@ -50,28 +49,38 @@ internal static class NodeChanges
     {
         if (!node.IsReady)
             return null;
-        var message = hasHungUp ? NodeStatus.WithoutDaemon : "missed heartbeats";
-        var status = node.Status with { State = NodeState.Unknown, Message = message, Since = now };
+        var status = node.Status with
+        {
+            State = NodeState.Unknown,
+            Message = hasHungUp ? ReleasedTexts.NodeWithoutDaemon : "missed heartbeats",
+            StoredConditions = hasHungUp ? NodeConditions.NoDaemon : NodeConditions.None,
+            Since = now,
+        };
         return node with { Status = status, Meta = node.Meta.Touched(now) };
     }
 
     /// <summary>Not heard of for so long that it counts as lost.</summary>
     /// <param name="hasHungUp">its host has ended the session</param>
-    public static Node? Lost(Node node, bool hasHungUp, DateTimeOffset now) => Down(
-        node, HeartbeatFailure + (hasHungUp || node.Status.HasNoDaemon ? $"; {NodeStatus.WithoutDaemon}" : ""), now);
+    public static Node? Lost(Node node, bool hasHungUp, DateTimeOffset now) => hasHungUp || node.Status.HasNoDaemon
+        ? Down(node, $"{HeartbeatFailure}; {ReleasedTexts.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
+        : Down(node, HeartbeatFailure, now);
 
     /// <summary>It has stopped its tasks before it said farewell.</summary>
     public static Node? Gone(Node node, bool hasExclusiveTasks, DateTimeOffset now)
     {
-        var gone = Down(node, Left, now);
+        var gone = Down(node, ReleasedTexts.NodeLeft, now, NodeConditions.Left);
         return hasExclusiveTasks && gone is not null ? gone with { Status = gone.Status.AsFenced() } : gone;
     }
 
-    public static Node? Down(Node node, string message, DateTimeOffset now)
+    public static Node? Down(
+        Node node, string message, DateTimeOffset now, NodeConditions conditions = NodeConditions.None)
     {
         if (node.IsDown)
             return null;
-        var status = node.Status with { State = NodeState.Down, Message = message, Since = now };
+        var status = node.Status with
+        {
+            State = NodeState.Down, Message = message, StoredConditions = conditions, Since = now,
+        };
         return node with { Status = status, Meta = node.Meta.Touched(now) };
     }
 

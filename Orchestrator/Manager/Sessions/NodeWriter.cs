@@ -22,7 +22,8 @@ internal sealed class NodeWriter(DispatchingContext context)
                 return false;
             if (change(node) is not { } next)
                 return true;
-            var applied = await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(next)), ct);
+            var stored = Formats.ToStore(next, context.Store.Current.Level);
+            var applied = await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(stored)), ct);
             if (applied.Accepted)
                 return true;
         }

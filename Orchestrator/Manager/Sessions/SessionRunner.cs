@@ -13,8 +13,6 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <summary>Shorter than any silence that is held against a node.</summary>
     private static readonly TimeSpan SignPause = TimeSpan.FromMilliseconds(100);
 
-    private const string AllSaid = "all messages were sent";
-
     /// <param name="address">IP address the agent connects from</param>
     /// <returns>when the session is over: true when all was said, false when it was given up</returns>
     public async Task<bool> RunAsync(DuplexStreams streams, string address, CancellationToken ct)
@@ -24,16 +22,18 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         session.TrySend(follower.Settings);
         context.Sessions.Begin(session);
         var receiving = EndOfAsync(ReceiveAsync(streams.Input, follower, life.Token), "closed by the agent");
-        var sending = EndOfAsync(SendAsync(streams.Output, life.Token), AllSaid);
+        var sent = SendAsync(streams.Output, life.Token);
+        var sending = EndOfAsync(sent, "all messages were sent");
         var following = EndOfAsync(follower.RunAsync(life.Token), "no more messages to send");
 
         // Following only queues its last word: sending ends after that.
-        var why = await await Task.WhenAny(session.Closed, receiving, sending);
+        var first = await Task.WhenAny(session.Closed, receiving, sending);
+        var why = await first;
         context.Sessions.Remove(session, why);
         await life.CancelAsync();
         await Task.WhenAll(receiving, sending, following);
         LogEnded(logger, session.Node, why);
-        return why == AllSaid;
+        return first == sending && sent.IsCompletedSuccessfully;
     }
 
     private async Task ReceiveAsync(PipeReader input, SessionFollower follower, CancellationToken ct)

@@ -278,6 +278,9 @@ internal static class StatusDecision
             : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Limited)],
         Message = Limited(status.Message),
         Error = Limited(status.Error),
+        StoredDetails = level < Formats.Version05 ? null : Limited(status.StoredDetails),
+        StoredTrial = level < Formats.Version05 || !Enum.IsDefined(status.StoredTrial) ? default : status.StoredTrial,
+        HasUnappliedUploads = level >= Formats.Version05 && status.HasUnappliedUploads,
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],
         Containers = level < Formats.Pods || status.Containers.IsEmpty ? [] :
         [
@@ -289,6 +292,13 @@ internal static class StatusDecision
             Exposed = IsPort(detected.Exposed) ? detected.Exposed : 0,
             Listening = [.. detected.Listening.Where(IsPort).Take(DetectedPorts.MaxListening)],
         },
+    };
+
+    private static TaskError? Limited(TaskError? details) => details is null ? null : details with
+    {
+        Kind = Enum.IsDefined(details.Kind) ? details.Kind : TaskErrorKind.Other,
+        Container = Limited(details.Container),
+        HostPath = Limited(details.HostPath),
     };
 
     private static bool IsPort(int number) => number is > 0 and <= ushort.MaxValue;

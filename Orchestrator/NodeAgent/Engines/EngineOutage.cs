@@ -15,8 +15,6 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     /// <summary>An engine that only restarts is back by then, and knows the exit codes.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
 
-    private const string Ended = "the container ended while the engine was unavailable";
-
     /// <param name="isDead">the task's main container has no process</param>
     /// <param name="membersLive">an init container or sidecar has one</param>
     /// <returns>null when the status stays as it is</returns>
@@ -27,7 +25,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             return null;
         // An error takes the task out of the load balancer at once.
         if (Duration < Grace || membersLive)
-            return status.Serves ? status with { Error = Ended, Timestamp = now } : null;
+            return status.Serves ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         if (!hasRun && !IsStopped && status.State == TaskState.Starting && MustRunAlone(task.Assignment))
             return null;
@@ -48,9 +46,15 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             };
         if (task.Assignment.Desired >= TaskState.Shutdown)
             return ended;
-        return hasRun
-            ? ended with { State = TaskState.Failed, Message = "failed", Error = Ended }
-            : ended with { State = TaskState.Orphaned, Message = "not started", Error = "the engine is unavailable" };
+        if (!hasRun)
+            return ended with
+            {
+                State = TaskState.Orphaned, Message = "not started", Error = "the engine is unavailable",
+            };
+        var failed = ended with { State = TaskState.Failed, Message = "failed" };
+        return task.Unhealthy
+            ? failed.WithError(TaskEnd.IllnessOf(task))
+            : failed.WithError(ReleasedTexts.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));
     }
 
     public void Apply(IEngineRuntime engine, RunnerTable runners, DateTimeOffset now)

@@ -71,6 +71,7 @@ internal static class PortDetector
                 Timestamp = known.Timestamp,
                 Message = "waiting for the task to listen on one port for its domains",
                 Error = listening.IsEmpty ? status.Error : DetectedPorts.Ambiguity(listening),
+                StoredDetails = listening.IsEmpty ? status.StoredDetails : null,
             };
     }
 

@@ -228,8 +228,8 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The runtime's own words when it could not run it.</summary>
     public string Error { get; init; } = "";
 
-    /// <summary>Why exit code 0 does not mean completion; set by the agent, and otherwise empty.</summary>
-    public string Interruption { get; init; } = "";
+    /// <summary>The host or engine event that has ended it, whatever its exit code; otherwise null.</summary>
+    public TaskErrorKind? Interruption { get; init; }
 
     /// <summary>The last output of a failed init container or health check, as the agent redacted it.</summary>
     public string LastLine { get; init; } = "";
@@ -286,4 +286,7 @@ public sealed class RuntimeException(RuntimeFailure failure, string message, Exc
     : Exception(message, inner)
 {
     public RuntimeFailure Failure { get; } = failure;
+
+    /// <summary>For the task's status, if the failure ends the task.</summary>
+    public TaskError Details { get; init; } = TaskError.Other;
 }

@@ -7,7 +7,7 @@ public interface IEngineRuntime
     /// <returns>none when that cannot be determined</returns>
     IReadOnlySet<string> FindDead(IEnumerable<string> containerIds);
 
-    /// <summary>Whether a shutdown of the engine may have ended the container.</summary>
+    /// <summary>Whether a shutdown or crash of the engine may have ended or removed the container.</summary>
     /// <exception cref="RuntimeException">Unavailable: the engine is down, or is shutting down</exception>
     Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct);
 }

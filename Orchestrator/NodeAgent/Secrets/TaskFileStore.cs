@@ -132,7 +132,7 @@ internal sealed class TaskFileStore(string root)
     {
         if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels).Length > 0
             && !Directory.Exists(AccountFolderOf(task.TaskId)))
-            throw Refused("the task's service account token was lost because the host restarted after it was prepared");
+            throw Lost("the task's service account token was lost because the host restarted after it was prepared");
     }
 
     /// <summary>Has the task's files ready; does nothing when they are.</summary>
@@ -228,7 +228,7 @@ internal sealed class TaskFileStore(string root)
         if ((hasFiles && !Directory.Exists(FolderOf(task, member))) || lacksUploads || container.Secrets.Any(secret =>
             Volatile.Read(ref _sent).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
             && !ProvidedOf(task).Has(secret.Id)))
-            throw Refused("the task's secrets and configs were lost because the host restarted after it was prepared");
+            throw Lost("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
     /// <summary>The task has ended.</summary>
@@ -370,6 +370,9 @@ internal sealed class TaskFileStore(string root)
 
     private static RuntimeException Refused(string message, Exception? inner = null) =>
         new(RuntimeFailure.Rejected, message, inner);
+
+    private static RuntimeException Lost(string message) =>
+        new(RuntimeFailure.Rejected, message) { Details = TaskError.Of(TaskErrorKind.HostEvent) };
 
     private sealed record SentFile(FileReference Reference, TaskFileContent Content);
 }

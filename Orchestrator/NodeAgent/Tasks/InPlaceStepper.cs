@@ -17,6 +17,8 @@ public sealed record RestartTask : Step.Call;
 /// </summary>
 internal static class InPlaceStepper
 {
+    private const string StartingAgain = "not ready: starting again";
+
     /// <param name="main">the step that the main container would take otherwise</param>
     /// <returns>null if that step applies</returns>
     public static Step? Decide(TaskRecord task, ContainerFinding seen, Step main, DateTimeOffset now)
@@ -26,12 +28,15 @@ internal static class InPlaceStepper
             return null;
         if (task.Assignment is { Suspension: { } wanted, DefersSuspension: false }
             && wanted.PhaseIn(task.Status) is null)
-            return new Step.Report(Restarting(task, $"stopped: {wanted.Reason}", now) with
+            return new Step.Report(Restarting(task, now).WithError($"stopped: {wanted.Reason}") with
             {
                 Suspension = new() { Number = wanted.Number, Since = now },
             });
         // In the other cases, the ordinary step inspects the containers or reports their removal.
         if (seen is not ContainerFinding.Seen found || (task.IsPod && seen.Members is null))
+            return null;
+        // An interruption has removed the container, so there is nothing to start again.
+        if (found.Container is { Interruption: not null, StartedAt: null })
             return null;
         if (IsSuspended(task))
             return Suspend(task, found, now);
@@ -61,12 +66,12 @@ internal static class InPlaceStepper
         Unhealthy = false, IsReady = false, Unready = "", Lifeless = "", IsPrimary = false,
     };
 
-    private static TaskStatus Restarting(TaskRecord task, string error, DateTimeOffset now) => task.Status with
+    private static TaskStatus Restarting(TaskRecord task, DateTimeOffset now) => task.Status with
     {
         IsRestarting = true,
         IsPrimary = false,
         Message = "waiting to start again",
-        Error = error,
+        StoredTrial = TrialHolder.None,
         Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,
     };
 
@@ -83,14 +88,13 @@ internal static class InPlaceStepper
             return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();
         var deadline = DeadlineOf(task, progress, now);
         if (runs || deadline <= now)
-            return Enter(SuspensionPhase.Resumed, "not ready: starting again") with { RestartAt = now };
+            return Enter(SuspensionPhase.Resumed, StartingAgain) with { RestartAt = now };
         return progress.Phase == SuspensionPhase.Stopping
             ? Enter(SuspensionPhase.Stopped, task.Status.Error)
             : new Step.Wait(deadline) { IsWatching = true };
 
-        Step.Report Enter(SuspensionPhase phase, string error) => new(task.Status with
+        Step.Report Enter(SuspensionPhase phase, string error) => new(task.Status.WithError(error) with
         {
-            Error = error,
             Suspension = progress with { Phase = phase },
             Container = new ContainerStatus { ContainerId = task.ContainerId },
             Containers = new PodView(task, seen).Statuses,
@@ -125,9 +129,15 @@ internal static class InPlaceStepper
         if (seen.Container is not { State: ContainerState.Exited } ended || main is not Step.Report { Status: var end }
             || (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure))
             return null;
+        if (ended.Interruption is not null && !task.Unhealthy)
+            return new Step.Report(Restarting(task, now).WithError(StartingAgain) with { Container = end.Container })
+            {
+                RestartAt = now + PodProgress.Restart.Delay(1, chance: 0),
+            };
         var shortRuns = (ended.FinishedAt ?? now) - ended.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
         var reason = end.Error.Length > 0 ? end.Error : "the container has exited";
-        var status = Restarting(task, $"restarting: {reason}", now) with
+        var details = (end.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };
+        var status = Restarting(task, now).WithError($"restarting: {reason}", details) with
         {
             Container = end.Container,
             Restarts = task.Status.Restarts + 1,

@@ -4,18 +4,27 @@ using Orchestrator.NodeAgent.Secrets;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Many programs exit with 0 on SIGTERM. If a shutdown of the engine or the host sent the signal, the task has not
-/// completed. An exit that is first seen after such a shutdown is attributed to the shutdown.
+/// Finds out whether the host or the engine has ended a container. The exit code does not say: programs exit with 0 or
+/// any other code on SIGTERM. An exit that is first seen after such an event is attributed to the event.
 /// </summary>
 internal static class Interruptions
 {
-    /// <summary>The task would be reported as complete.</summary>
-    public static bool NeedsCheck(TaskRecord task, ContainerObservation container) =>
-        container is { State: ContainerState.Exited, ExitCode: 0 }
-        && task is { Dropped: false, Stopped: false, Assignment.Desired: < TaskState.Shutdown }
-        && !task.Status.State.IsTerminal();
+    /// <summary>The task would be reported as complete or failed.</summary>
+    /// <param name="container">null if it does not exist</param>
+    public static bool NeedsCheck(TaskRecord task, ContainerObservation? container)
+    {
+        if (task is not { Dropped: false, Stopped: false, Assignment.Desired: < TaskState.Shutdown }
+            || task.Status.State.IsTerminal())
+            return false;
+        if (container is null)
+            return task.Status.State >= TaskState.Ready && task.ContainerId.Length > 0;
+        // A host that crashes may lose the record of the start.
+        return container.State == ContainerState.Created
+            ? task.Started
+            : container.State == ContainerState.Exited && !TaskEnd.IsOomKill(container);
+    }
 
-    /// <returns>the container with the reason of its exit: a shutdown, or the output of its health check</returns>
+    /// <returns>the container with the reason of its exit: an interruption, or the output of its health check</returns>
     /// <exception cref="RuntimeException">the engine does not respond</exception>
     public static async Task<ContainerObservation> CheckAsync(
         AgentContext agent, TaskRecord task, ContainerObservation container, CancellationToken ct)
@@ -25,12 +34,32 @@ internal static class Interruptions
             {
                 LastLine = InertText.Of(await OutputRedaction.HideAsync(agent, task.Assignment, output, ct)),
             };
-        if (!NeedsCheck(task, container))
-            return container;
-        if ((task.Boot.Length > 0 && task.Boot != agent.Uptime().Boot) || await agent.IsHostStopping(agent.Clock, ct))
-            return container with { Interruption = "ended by a shutdown of the host" };
-        return agent.Runtime is IEngineRuntime engine && await engine.EndedWithEngineAsync(container, ct)
-            ? container with { Interruption = "ended by a shutdown of the engine" }
+        return container.Interruption is null && NeedsCheck(task, container)
+            ? container with { Interruption = await FindAsync(agent, task, container, ct) }
             : container;
+    }
+
+    /// <summary>For a main container that does not exist.</summary>
+    /// <returns>an exited container in its place, if it has vanished in an interruption; otherwise null</returns>
+    /// <exception cref="RuntimeException">the engine does not respond</exception>
+    public static async Task<ContainerObservation?> CheckMissingAsync(
+        AgentContext agent, TaskRecord task, CancellationToken ct)
+    {
+        var missing = new ContainerObservation(task.ContainerId, task.TaskId, ContainerState.Exited);
+        return NeedsCheck(task, null) && await FindAsync(agent, task, missing, ct) is { } interruption
+            ? missing with { Interruption = interruption, Error = "the container no longer exists" }
+            : null;
+    }
+
+    private static async Task<TaskErrorKind?> FindAsync(
+        AgentContext agent, TaskRecord task, ContainerObservation container, CancellationToken ct)
+    {
+        if ((task.Boot.Length > 0 && task.Boot != agent.Uptime().Boot) || await agent.IsHostStopping(agent.Clock, ct))
+            return TaskErrorKind.HostEvent;
+        // Without a start time, the last status says when the container still existed.
+        var known = container with { StartedAt = container.StartedAt ?? task.Status.Timestamp };
+        return agent.Runtime is IEngineRuntime engine && await engine.EndedWithEngineAsync(known, ct)
+            ? TaskErrorKind.EngineEvent
+            : null;
     }
 }

@@ -109,7 +109,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             _unclaimed.Remove(task.TaskId, out var found) ? found : _listed ? [] : null;
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot };
-        // A listing does not say why a container ended.
+        // A listing does not say why a container has ended or vanished.
+        if (listed?.Any(task.IsOwn) == false && Interruptions.NeedsCheck(task, null))
+            listed = null;
         isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
         var view = TaskProgress.TakeUp(task, listed, isFresh);
         _anyShares |= !task.Assignment.Shared.IsEmpty;

@@ -162,7 +162,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             case Step.Inspect inspect:
                 return await agent.Runtime.InspectAsync(inspect.ContainerId, ct) is { } found
                     ? await Interruptions.CheckAsync(agent, task, LocalPorts.AddTo(found, task), ct)
-                    : null;
+                    : await Interruptions.CheckMissingAsync(agent, task, ct);
             default:
                 throw new UnreachableException($"unknown call: {call}");
         }
@@ -246,10 +246,13 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     {
         // Its secrets and networks are gone, and the managers may have replaced it.
         if (task.Boot != agent.Uptime().Boot)
-            throw new RuntimeException(RuntimeFailure.Rejected, "ended by a shutdown of the host");
+            throw TaskEnd.Refusal(TaskErrorKind.HostEvent);
         if (task.IsPod)
         {
             var pod = new PodView(task, ContainerFinding.Absent with { Members = await _pods.ListAsync(task, ct) });
+            if (pod.Pause is { State: ContainerState.Exited } pause
+                && (await Interruptions.CheckAsync(agent, task, pause, ct)).Interruption is { } interruption)
+                throw TaskEnd.Refusal(interruption);
             if (pod.Pause?.State != ContainerState.Running)
                 throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
             foreach (var (spec, record, _) in pod.Members.Where(member => member.IsSidecar && !member.IsRunning))
@@ -285,7 +288,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     }
 
     private static RuntimeException Of(string member, RuntimeException e) =>
-        new(e.Failure, $"container {member}: {e.Message}", e);
+        new(e.Failure, $"container {member}: {e.Message}", e) { Details = e.Details };
 
     private async Task<RuntimeTask> JoinAsync(RuntimeTask wanted, Assignment task, CancellationToken ct)
     {

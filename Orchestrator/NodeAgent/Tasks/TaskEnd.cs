@@ -28,22 +28,29 @@ internal static class TaskEnd
     public static TaskStatus ByItself(TaskRecord task, ContainerObservation ended, DateTimeOffset now)
     {
         if (task.Unhealthy)
-            return Status(TaskState.Failed, "failed", ended, now) with
-            {
-                Error = IllnessOf(task) + (task.Lifeless.Length > 0 ? "" : Suffix(ended.LastLine)),
-            };
-        if (ended.Interruption.Length > 0)
-            return Status(TaskState.Failed, "failed", ended, now) with { Error = ended.Interruption };
+            return Failed(ended, now)
+                .WithError(IllnessOf(task) + (task.Lifeless.Length > 0 ? "" : Suffix(ended.LastLine)));
+        if (Interrupted(ended, now) is { } interrupted)
+            return interrupted;
         return ended.ExitCode == 0
             ? Status(TaskState.Complete, "finished", ended, now)
-            : Status(TaskState.Failed, "failed", ended, now) with { Error = Reason(ended) };
+            : Failed(ended, now).WithError(Reason(ended), new() { IsOutOfMemory = ended.OutOfMemory });
     }
 
-    public static TaskStatus NotStarted(ContainerObservation created, DateTimeOffset now) =>
-        Status(TaskState.Failed, "failed", created, now) with
-        {
-            Error = "the runtime did not start the container" + Suffix(created.Error),
-        };
+    /// <returns>null unless the host or the engine has ended the container</returns>
+    public static TaskStatus? Interrupted(ContainerObservation? ended, DateTimeOffset now) =>
+        ended?.Interruption is { } kind
+            ? Failed(ended, now).WithError(TextOf(kind) + Suffix(ended.Error), TaskError.Of(kind))
+            : null;
+
+    /// <summary>The refusal of a call that an interruption has made impossible.</summary>
+    public static RuntimeException Refusal(TaskErrorKind interruption) =>
+        new(RuntimeFailure.Rejected, TextOf(interruption)) { Details = TaskError.Of(interruption) };
+
+    public static bool IsOomKill(ContainerObservation ended) => ended is { OutOfMemory: true, ExitCode: Killed };
+
+    public static TaskStatus NotStarted(ContainerObservation created, DateTimeOffset now) => Interrupted(created, now)
+        ?? Failed(created, now).WithError("the runtime did not start the container" + Suffix(created.Error));
 
     public static TaskStatus Vanished(TaskRecord task, DateTimeOffset now) => new()
     {
@@ -57,17 +64,24 @@ internal static class TaskEnd
     /// <summary>
     /// The runtime says that it can never work: before the start the task is refused, later it has failed.
     /// </summary>
-    public static TaskStatus Refused(TaskRecord task, string error, DateTimeOffset now) => new()
+    public static TaskStatus Refused(TaskRecord task, RuntimeException error, DateTimeOffset now) => new()
     {
         State = task.Status.State < TaskState.Starting ? TaskState.Rejected : TaskState.Failed,
         Timestamp = now,
         Message = task.Status.State < TaskState.Starting ? "preparing failed" : "starting failed",
-        Error = error,
+        Error = error.Message,
+        StoredDetails = error.Details,
         Container = task.Status.Container,
     };
 
     /// <summary>For an init container or sidecar.</summary>
     public static string ExitOf(ContainerObservation ended) => $"exit code {CodeOf(ended)}{Details(ended)}";
+
+    private static TaskStatus Failed(ContainerObservation ended, DateTimeOffset now) =>
+        Status(TaskState.Failed, "failed", ended, now);
+
+    private static string TextOf(TaskErrorKind interruption) =>
+        interruption == TaskErrorKind.HostEvent ? ReleasedTexts.HostShutdown : ReleasedTexts.EngineShutdown;
 
     private static string Reason(ContainerObservation ended) =>
         $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
@@ -78,7 +92,7 @@ internal static class TaskEnd
     private static string Details(ContainerObservation ended)
     {
         var memory = !ended.OutOfMemory ? ""
-            : ended.ExitCode == Killed ? ": out of memory"
+            : IsOomKill(ended) ? ": out of memory"
             : ": one of its processes was killed for lack of memory";
         return memory + Suffix(ended.Error);
     }

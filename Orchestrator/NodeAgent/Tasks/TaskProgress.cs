@@ -93,7 +93,7 @@ public static class TaskProgress
         if (call is Step.Prepare)
             task = task.Prepared(found?.Notice ?? "");
         else if (call is Step.Start or StartMember && found is { Notice.Length: > 0 })
-            task = task with { Notice = found.Notice };
+            task = task with { Notice = found.Notice, HasUnappliedUploads = true }; // the only notice of a start
         return call switch
         {
             Step.Prepare or Step.Inspect or Step.Locate => new TaskAndContainer(
@@ -120,12 +120,12 @@ public static class TaskProgress
             // The pod's other containers have to stop first. NotFound is final, although a dead one is still listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
                 when call is Step.Start or StartMember or RestartTask && view.Task.IsPod => new TaskAndContainer(
-                    PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error.Message, moment.Now)),
+                    PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error, moment.Now)),
                     ContainerFinding.Unknown),
             RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod =>
                 view with { Seen = ContainerFinding.Absent },
             RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
-                view with { Task = view.Task.WithStatus(TaskEnd.Refused(view.Task, error.Message, moment.Now)) },
+                view with { Task = view.Task.WithStatus(TaskEnd.Refused(view.Task, error, moment.Now)) },
             _ => Again(view, call, error, moment),
         };
 
@@ -141,7 +141,7 @@ public static class TaskProgress
             && !task.Dropped;
         return new TaskAndContainer(
             blocks && task.Status.Error != error.Message
-                ? task with { Status = task.Status with { Error = error.Message } }
+                ? task with { Status = task.Status.WithError(error.Message) }
                 : task,
             call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask
                 ? ContainerFinding.Unknown

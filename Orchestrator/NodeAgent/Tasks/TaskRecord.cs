@@ -72,6 +72,9 @@ public sealed record TaskRecord
     /// <summary>The current run of the main container passes its role probe.</summary>
     [Key(20)] public bool IsPrimary { get; init; }
 
+    /// <inheritdoc cref="TaskStatus.HasUnappliedUploads"/>
+    [Key(21)] public bool HasUnappliedUploads { get; init; }
+
     public bool IsStarting => Status.CurrentState < TaskState.Running;
 
     public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;
@@ -140,6 +143,9 @@ public sealed record TaskRecord
         Status = next with
         {
             Notice = Notice,
+            HasUnappliedUploads = HasUnappliedUploads,
+            // Without details, the managers would derive them from the text.
+            StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
             IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.Serves,

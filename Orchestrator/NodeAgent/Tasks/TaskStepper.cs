@@ -219,9 +219,10 @@ public static class TaskStepper
             IsPrimary = task.IsPrimary,
             ImageVolumes = UncoveredVolumes.Of(task, seen),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
-            // Others send no new connections to one that runs with an error.
-            Error = ReadinessError(task, question),
         };
+        // Others send no new connections to one that runs with an error.
+        if (ReadinessError(task, question) is { Length: > 0 } unready)
+            status = status.WithError(unready, TaskError.Of(TaskErrorKind.NotReady));
         // The state of a restarted task cannot go back, so an error keeps it out of the load balancer.
         if (state < known.State)
             status = status with
@@ -259,7 +260,7 @@ public static class TaskStepper
         if (task.Unhealthy || !LocalPorts.MayServe(task))
             return null;
         if (said.Error != why)
-            return new Step.Report(said with { Error = why, IsPrimary = false, Timestamp = now });
+            return new Step.Report(said.WithError(why) with { IsPrimary = false, Timestamp = now });
         var end = said.Timestamp + RotationLimit;
         return now >= said.Timestamp && now < end ? new Step.Wait(end) : null;
     }

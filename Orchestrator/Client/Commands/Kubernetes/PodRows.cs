@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -115,7 +116,7 @@ internal static class PodRows
         _ when HasEnded(task) => "Error",
         _ when !IsWanted(task) => "Terminating",
         "new" or "allocated" or "pending" => "Pending",
-        _ when task.Status.Err?.StartsWith("restarting: ", StringComparison.Ordinal) == true => "CrashLoopBackOff",
+        _ when task.Status.Restarting ?? LegacyErrors.IsRestarting(task.Status) => "CrashLoopBackOff",
         "running" => "Running",
         "starting" => InitProgress(task) ?? "Running",
         _ when followsFailure && task.DesiredState == "ready" => "CrashLoopBackOff",

@@ -3,6 +3,7 @@ using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Commands.Tasks;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Transport;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -42,9 +43,10 @@ internal static class StackPaths
             container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload))))
         {
             var tasks = await run.Api.ListTasksAsync([new("service", step.Name), new("desired-state", "running")], ct);
-            foreach (var notice in tasks.Select(task => task.Status.Notice ?? "").Distinct())
-                if (notice.StartsWith(UploadNames.NotApplied, StringComparison.Ordinal))
-                    run.Error.WriteLine($"Warning: {step.Name}: {notice}. To change these files, use swarmnet cp.");
+            var unapplied = tasks.Select(task => task.Status)
+                .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status));
+            foreach (var notice in unapplied.Select(status => status.Notice).Distinct())
+                run.Error.WriteLine($"Warning: {step.Name}: {notice}. To change these files, use swarmnet cp.");
         }
     }
 

@@ -226,23 +226,39 @@ public sealed record NodeStatus
     /// <summary>The node is down, and does not respond through the overlay network either.</summary>
     [Key(4)] public bool IsDataPathDown { get; init; }
 
-    /// <summary>The node stopped its tasks and left the cluster.</summary>
-    public bool HasLeft => State == NodeState.Down && Message.StartsWith(Left, StringComparison.Ordinal);
-
-    /// <summary>Silent for so long that it has stopped its exclusive tasks by itself.</summary>
-    public bool IsFenced => State == NodeState.Down && Message.EndsWith(Fenced, StringComparison.Ordinal);
-
-    /// <summary>In words, which managers of earlier versions keep, too.</summary>
-    public NodeStatus AsFenced() => this with { Message = Message + Fenced };
-
-    /// <summary>
-    /// Its host has ended the session before it fell silent: exclusive tasks may run there with nobody to stop them.
+    /// <summary>Null if version 0.4 or earlier wrote the status, or must read it. Read <see cref="Conditions"/>.
     /// </summary>
-    public bool HasNoDaemon => Message.EndsWith(WithoutDaemon, StringComparison.Ordinal);
+    [Key(5)] public NodeConditions? StoredConditions { get; init; }
 
-    public const string Left = "left";
+    public NodeConditions Conditions => StoredConditions ?? ReleasedTexts.ConditionsOf(this);
 
-    public const string WithoutDaemon = "its daemon has stopped";
+    /// <inheritdoc cref="NodeConditions.Left"/>
+    public bool HasLeft => State == NodeState.Down && Conditions.HasFlag(NodeConditions.Left);
 
-    private const string Fenced = "; it has stopped its exclusive tasks";
+    /// <inheritdoc cref="NodeConditions.Fenced"/>
+    public bool IsFenced => State == NodeState.Down && Conditions.HasFlag(NodeConditions.Fenced);
+
+    /// <inheritdoc cref="NodeConditions.NoDaemon"/>
+    public bool HasNoDaemon => Conditions.HasFlag(NodeConditions.NoDaemon);
+
+    public NodeStatus AsFenced() => this with
+    {
+        Message = Message + ReleasedTexts.NodeFenced, StoredConditions = Conditions | NodeConditions.Fenced,
+    };
+}
+
+/// <summary>What the managers know of a node that is not ready.</summary>
+[Flags]
+public enum NodeConditions
+{
+    None = 0,
+
+    /// <summary>The node stopped its tasks and left the cluster.</summary>
+    Left = 1,
+
+    /// <summary>The node has been unreachable for so long that it has stopped its exclusive tasks by itself.</summary>
+    Fenced = 2,
+
+    /// <summary>The host closed the session, so exclusive tasks may run there without a daemon to stop them.</summary>
+    NoDaemon = 4,
 }

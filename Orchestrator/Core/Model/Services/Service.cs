@@ -114,11 +114,43 @@ public sealed record UpdateStatus
     /// <summary>It is paused because new tasks failed.</summary>
     [Key(7)] public bool HasFailed { get; init; }
 
+    /// <summary>Not stored while version 0.4 or earlier must read the status. Read <see cref="Reason"/>.</summary>
+    [Key(8)] public UpdateReason StoredReason { get; init; }
+
+    /// <summary>What the canary analysis waits for, without the counts. Only compared with the next value.</summary>
+    [Key(9)] public string StoredWait { get; init; } = "";
+
+    public UpdateReason Reason => StoredReason == UpdateReason.None ? ReleasedTexts.ReasonOf(this) : StoredReason;
+
     /// <summary>Tasks are being replaced, or will be.</summary>
     public bool IsUnderWay => State is UpdateState.Updating or UpdateState.RollbackStarted;
 
     /// <summary>Too many new tasks failed: what runs stays as it is until somebody decides.</summary>
     public bool IsPaused => State is UpdateState.Paused or UpdateState.RollbackPaused;
+
+    /// <summary>Replaces the message together with its reason.</summary>
+    public UpdateStatus WithMessage(string message, UpdateReason reason = UpdateReason.None) =>
+        this with { Message = message, StoredReason = reason, StoredWait = "" };
+}
+
+/// <summary>What <see cref="UpdateStatus.Message"/> reports. Decisions read this, never the text.</summary>
+public enum UpdateReason
+{
+    None = 0,
+
+    /// <summary>A user has requested the rollback.</summary>
+    Requested = 1,
+
+    /// <summary>The canary analysis has no result yet.</summary>
+    CanaryAnalysis = 2,
+
+    CanaryPromoted = 3,
+
+    /// <summary>The update has completed, but no task has run the new version.</summary>
+    Unverified = 4,
+
+    /// <summary>The update waits for a job, or for a task that cannot stop yet. Never stored.</summary>
+    Held = 5,
 }
 
 public enum UpdateState

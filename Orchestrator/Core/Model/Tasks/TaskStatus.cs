@@ -82,6 +82,27 @@ public sealed record TaskStatus
     /// <summary>The task passes its role probe. Several tasks may, and the report of a lost node is outdated.</summary>
     [Key(13)] public bool IsPrimary { get; init; }
 
+    /// <summary>Null if version 0.4 or earlier wrote the error, or must read it. Read <see cref="Details"/>.</summary>
+    [Key(14)] public TaskError? StoredDetails
+    {
+        get => _rare.Details;
+        init => _rare = value == StoredDetails ? _rare : _rare with { Details = value };
+    }
+
+    /// <summary>Read <see cref="Trial"/>.</summary>
+    [Key(15)] public TrialHolder StoredTrial
+    {
+        get => _rare.Trial;
+        init => _rare = value == StoredTrial ? _rare : _rare with { Trial = value };
+    }
+
+    /// <summary>A volume did not get its uploaded files. <see cref="Notice"/> names it.</summary>
+    [Key(16)] public bool HasUnappliedUploads { get; init; }
+
+    public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? ReleasedTexts.DetailsOf(this);
+
+    public TrialHolder Trial => StoredTrial == TrialHolder.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
+
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
     public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
 
@@ -90,6 +111,15 @@ public sealed record TaskStatus
     /// </summary>
     public bool Serves => State == TaskState.Running && Error.Length == 0;
 
+    /// <summary>Replaces the error together with its details.</summary>
+    public TaskStatus WithError(string error, TaskError? details = null) =>
+        this with { Error = error, StoredDetails = error.Length == 0 ? null : details ?? TaskError.Other };
+
+    /// <summary>Whether the error is that the runtime could not mount this host path, or one within it.</summary>
+    public bool CannotMount(string path) => StoredDetails is { HostPath: var refused }
+        ? MountSources.Overlap(path, refused)
+        : ReleasedTexts.CannotMount(this, path);
+
     /// <summary>Arrays compare by reference, and there are several empty instances.</summary>
     private static bool IsSame<T>(ImmutableArray<T> one, ImmutableArray<T> other) =>
         one == other || (one.IsDefaultOrEmpty && other.IsDefaultOrEmpty);
@@ -97,7 +127,7 @@ public sealed record TaskStatus
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
-        ImmutableArray<string> ImageVolumes)
+        ImmutableArray<string> ImageVolumes, TaskError? Details = null, TrialHolder Trial = TrialHolder.None)
     {
         public static readonly RareFields None = new("", [], "", null, [], null, 0, []);
     }

@@ -159,7 +159,7 @@ function progress(service) {
         h(
             'span',
             { class: 'buttons' },
-            (update.state.endsWith('paused') || update.message.startsWith('canary analysis'))
+            (update.state.endsWith('paused') || service.UpdateStatus.Code === 'canary_analysis')
                 && actButton('Continue update', () => promote(service)),
             !update.state.startsWith('rollback') && actButton('Abort update', () => abort(service)),
         ),

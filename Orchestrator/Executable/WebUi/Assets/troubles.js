@@ -64,7 +64,7 @@ function* serviceTroubles(service) {
     const current = [...tasksOf(service.ID)].filter(task => revisions.has(task.Revision));
     for (const task of tasksOf(service.ID)) {
         const kind = kindOf(task);
-        if (task.Error?.startsWith('crash loop')) loop = task;
+        if (task.CrashLoop) loop = task;
         if (kind === 'waiting') waiting.push(task);
         else if (kind === 'starting' && ageOf(task) > LongStart) held.push(task);
         else if (isBad(task) && ageOf(task) < Recent && task.Error) {

@@ -97,6 +97,7 @@ internal static class WatchMapper
             Since = task.Status.Timestamp,
             Message = Wire.OrNull(task.Status.Notice) ?? Wire.OrNull(task.Status.Message),
             Error = Wire.OrNull(mapper.Problem(task)),
+            CrashLoop = mapper.IsInCrashLoop(task) ? true : null,
             ExitCode = task.Status.Container?.ExitCode,
             Revision = task.Revision,
             Primary = mapper.IsPrimary(task),

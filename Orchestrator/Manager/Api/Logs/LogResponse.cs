@@ -28,6 +28,7 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
         while (await NextAsync(source, buffer, ct))
             if (search?.Fits(source.Current) != false)
                 Write(buffer, source.Current);
+        // Docker's error frame has no fields, so clients recognize this one by its prefix.
         if (_problems.Count > 0 && shape.Framed)
             LogFrame.WriteError(buffer, $"incomplete log: {string.Join("; ", _problems)}");
         await FlushAsync(buffer, ct);

@@ -117,6 +117,14 @@ internal static class ServiceMapper
         StartedAt = status.StartedAt,
         CompletedAt = status.CompletedAt,
         Message = status.Message,
+        Code = status.Reason switch
+        {
+            UpdateReason.Held => UpdateStatusDto.Held,
+            UpdateReason.CanaryAnalysis => UpdateStatusDto.CanaryAnalysis,
+            UpdateReason.CanaryPromoted => UpdateStatusDto.CanaryPromoted,
+            UpdateReason.Unverified => UpdateStatusDto.Unverified,
+            UpdateReason.None or UpdateReason.Requested => null,
+        },
         Canary = status is { State: UpdateState.Paused, Canary: > 0 and var tasks, HasFailed: false } ? tasks : null,
     };
 }

@@ -237,7 +237,7 @@ internal static class ServiceWrites
     public static Task<IReadOnlyList<string>> AbortAsync(
         ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
         DecideAsync(manager, target, (state, service, now) =>
-            Revisions.Back(state, service, Revisions.AskedFor, now) is { IsEmpty: false } back
+            Revisions.Back(state, service, Revisions.AskedFor, now, UpdateReason.Requested) is { IsEmpty: false } back
                 ? back
                 : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
                     + $"swarmnet service history {service.Spec.Name}"), ct);

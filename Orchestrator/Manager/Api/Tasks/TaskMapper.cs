@@ -69,7 +69,10 @@ internal sealed class TaskMapper(StateSnapshot state)
         State = task.Status.CurrentState.Word(),
         Message = Wire.OrNull(task.Status.Message),
         Err = Wire.OrNull(Problem(task)),
+        Restarting = task.Status.Details.Kind == TaskErrorKind.Restarting ? true : null,
         Notice = Wire.OrNull(Notice(task, blocked)),
+        UploadsNotApplied = blocked is null
+            && (task.Status.HasUnappliedUploads || ReleasedTexts.HasUnappliedUploads(task.Status)) ? true : null,
         Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. UnsavedData.WarningsOf(state, task)],
         StopBlockedBy = blocked,
         Primary = IsPrimary(task),
@@ -81,7 +84,12 @@ internal sealed class TaskMapper(StateSnapshot state)
     };
 
     /// <summary>Why it waits, has failed, or is about to be stopped; empty when there is nothing to say.</summary>
-    public string Problem(ServiceTask task)
+    public string Problem(ServiceTask task) => OtherProblem(task) ?? CrashLoop(task);
+
+    /// <summary>The task's <see cref="Problem"/> is that its slot keeps failing.</summary>
+    public bool IsInCrashLoop(ServiceTask task) => CrashLoop(task).Length > 0 && OtherProblem(task) is null;
+
+    private string? OtherProblem(ServiceTask task)
     {
         if (PodIdentity.ReasonToWait(state, task) is { } lost)
             return lost;
@@ -93,7 +101,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             return waits;
         var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason;
         return task.Eviction?.Reason ?? suspended
-            ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
+            ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task);
     }
 
     /// <returns>null if the task has no role probe</returns>

@@ -129,11 +129,13 @@ internal static class CertificateRows
     /// <summary>Reports the namespace's limit, and keeps the last error and the count for the backoff.</summary>
     public static DomainCertificate AtLimit(DomainCertificate row, int limit, DateTimeOffset now)
     {
-        const string start = "this namespace has reached its limit";
-        var error = $"{start} of {limit} orders in {AttemptWindow.Hours} hours; the order starts when the limit "
-            + "allows it";
-        return row.Failure is not { Count: > 0 } last ? Blocked(row, error, now)
-            : last.Error.StartsWith(start, StringComparison.Ordinal) ? row
+        var error = $"this namespace has reached its limit of {limit} orders in {AttemptWindow.Hours} hours; the order "
+            + "starts when the limit allows it";
+        if (row.Failure is not { Count: > 0 } last)
+            return Blocked(row, error, now);
+        // Every failed attempt has a retry time, until it is reported here.
+        return last.RetryAt is null
+            ? row
             : row with { Failure = last with { Error = $"{error}; last error: {last.Error}", RetryAt = null } };
     }
 

@@ -84,11 +84,18 @@ public sealed class DockerRuntime(
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
         Invariant.Require(task.ClusterId == cluster, "a runtime makes containers of its own cluster only");
-        var id = await (task.Pod is { } role
-            ? _pods.CreateAsync(_creator, task, role, ct)
-            : _creator.CreateAsync(task, ct));
-        _owned.AddComplete(id);
-        return id;
+        try
+        {
+            var id = await (task.Pod is { } role
+                ? _pods.CreateAsync(_creator, task, role, ct)
+                : _creator.CreateAsync(task, ct));
+            _owned.AddComplete(id);
+            return id;
+        }
+        catch (RuntimeException e) when (EngineFailures.RefusedPath(e, task.Container.Mounts) is { } path)
+        {
+            throw new RuntimeException(e.Failure, e.Message, e.InnerException) { Details = new() { HostPath = path } };
+        }
     }
 
     public Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);

@@ -32,6 +32,13 @@ internal static class EngineFailures
         return new RuntimeException(Classify(refusal, message), message, refusal);
     }
 
+    /// <summary>The engine has no error code for a bind source that it cannot mount, but names the path.</summary>
+    public static string? RefusedPath(RuntimeException failure, IEnumerable<Mount> mounts) =>
+        mounts.Select(MountSources.HostPathOf).OfType<string>()
+            .Where(path => failure.Failure == RuntimeFailure.Rejected
+                && failure.Message.Contains(path, StringComparison.Ordinal))
+            .MaxBy(path => path.Length);
+
     public static RuntimeException Silent(string endpoint, TimeSpan waited) => new(
         RuntimeFailure.Unavailable,
         $"the Docker engine at {endpoint} did not respond within {waited.TotalSeconds:0.#} s: it is "

@@ -1,16 +1,18 @@
+using System.Net;
 using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
 /// The engine records neither why a container ended nor when the engine started. But it keeps its events in memory
-/// only, so an exit before the oldest event happened under an earlier engine process.
+/// only, so a start or exit before the oldest event happened under an earlier engine process. Without live-restore, no
+/// container survives that process: it stops them, or after a crash its successor does.
 /// </summary>
 internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
 {
     /// <summary>
     /// The engine buffers 256 events, a few of which may be newer than the request. A full buffer may have lost older
-    /// events, and proves nothing.
+    /// events.
     /// </summary>
     private const int NearlyFull = 200;
 
@@ -32,24 +34,59 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
     /// <inheritdoc cref="IEngineRuntime.EndedWithEngineAsync"/>
     public async Task<bool> HasEndedAsync(ContainerObservation ended, CancellationToken ct)
     {
-        if (ended.FinishedAt is not { } finished)
+        if (ended.StartedAt is not { } started || await FindEngineStartAsync(ended, ct) is not { } engineStart
+            || engineStart <= EngineTime.Nanoseconds(started))
             return false;
+        var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        if (!info.LiveRestoreEnabled)
+            return true;
+        return ended.FinishedAt is { } finished && EngineTime.Nanoseconds(finished) < engineStart
+            && finished.UtcTicks < Volatile.Read(ref _liveRestoreSince);
+    }
+
+    /// <returns>
+    /// in nanoseconds, the earliest known moment of the present engine process; null if that process has started the
+    /// container, or if its start is unknown
+    /// </returns>
+    private async Task<long?> FindEngineStartAsync(ContainerObservation ended, CancellationToken ct)
+    {
+        var now = EngineTime.Nanoseconds(time.GetUtcNow());
+        var (oldest, count) = (now, 0);
         try
         {
             // Streams use a new connection, which an engine that is shutting down no longer accepts.
-            await using var stream = await client.OpenAsync(
-                $"events?since=1&until={EngineTime.Query(EngineTime.Nanoseconds(time.GetUtcNow()))}", ct);
-            var count = 0;
+            await using var stream = await client.OpenAsync($"events?since=1&until={EngineTime.Query(now)}", ct);
             await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
                 stream, EngineJson.Default.Message, topLevelValues: true, ct))
-                if (message?.TimeNano <= EngineTime.Nanoseconds(finished) || ++count >= NearlyFull)
-                    return false;
+            {
+                if (message?.Action == "start" && message.Actor?.ID == ended.ContainerId)
+                    return null;
+                oldest = Math.Min(oldest, message?.TimeNano ?? now);
+                count++;
+            }
         }
         catch (JsonException e)
         {
             throw EngineFailures.NotUnderstood(client.Endpoint, e);
         }
-        var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
-        return !info.LiveRestoreEnabled || finished.UtcTicks < Volatile.Read(ref _liveRestoreSince);
+        if (count < NearlyFull)
+            return oldest;
+        // A later time means that the clock was set back.
+        return await FindBridgeCreationAsync(ct) is { } created && created <= now ? created : null;
+    }
+
+    /// <summary>An engine creates its default network again at each start that no container has survived.</summary>
+    private async Task<long?> FindBridgeCreationAsync(CancellationToken ct)
+    {
+        try
+        {
+            var bridge = await client.AskAsync(
+                (docker, token) => docker.Networks.InspectNetworkAsync("bridge", token), ct);
+            return EngineTime.Nanoseconds(bridge.Created.ToUniversalTime());
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
     }
 }

@@ -79,7 +79,10 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
     private MountPlan Plan(RuntimeTask task, Mount mount, int index)
     {
         if (ProblemOf(mount) is { } problem)
-            Unsupported.Reject($"mount at {mount.Target}: {problem}");
+            throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {mount.Target}: {problem}")
+            {
+                Details = new() { HostPath = LacksSource(mount) ? MountSources.Normalize(mount.Source) : "" },
+            };
         var plan = new MountPlan(mount.Source, Normalized(mount.Target))
         {
             ReadOnly = mount.ReadOnly, Subpath = mount.Volume?.Subpath ?? "",
@@ -111,8 +114,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
             NeedsDocker("volume drivers or driver options"),
         { Bind: { Propagation: not ("" or "rprivate" or "rslave") } or { NonRecursive: true } }
             or { Bind: { ReadOnlyForceRecursive: true } or { CreateMountpoint: true } } => NeedsDocker("bind options"),
-        { Type: MountType.Bind } when !mount.Source.StartsWith('/') || !Directory.Exists(mount.Source) =>
-            $"there is no directory {mount.Source} on this host",
+        _ when LacksSource(mount) => $"there is no directory {mount.Source} on this host",
         _ when !mount.Target.StartsWith('/') || $"{mount.Target}{mount.Volume?.Subpath}".Contains('\0') =>
             "the target must be an absolute path",
         _ when Normalized(mount.Target) is var target && (SystemDirectories.Contains(target)
@@ -122,6 +124,9 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
             $"the subpath {subpath} must be relative, without \"..\"",
         _ => null,
     };
+
+    private static bool LacksSource(Mount mount) =>
+        mount.Type == MountType.Bind && !(mount.Source.StartsWith('/') && Directory.Exists(mount.Source));
 
     private IEnumerable<MountPlan> MountsOf(SharedSource source) =>
         states.Plan(source.TaskId.Value)?.Space.Mounts

@@ -6,6 +6,8 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// </summary>
 internal sealed class ProcessObserver(ProcessRuntimeOptions options)
 {
+    private readonly long _daemonStart = ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0;
+
     internal TaskDirectory At(string containerId)
     {
         // Ids become paths: nothing but the characters of an id may get there.
@@ -53,8 +55,15 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         if (run.TaskLives)
             return seen with { Error =
                 "the supervisor of the task was killed: its log has ended and its exit code will be lost" };
-        var reason = run.BootId == ProcFiles.BootId() ? "its supervisor was killed" : "the host was rebooted";
-        return seen with { State = ContainerState.Exited, Pid = 0, Error = $"the exit code was lost: {reason}" };
+        var isRebooted = run.BootId != ProcFiles.BootId();
+        var reason = isRebooted ? "the host was rebooted" : "its supervisor was killed";
+        return seen with
+        {
+            State = ContainerState.Exited, Pid = 0, Error = $"the exit code was lost: {reason}",
+            // The task, its supervisor and the daemon that started them are gone. A supervisor that dies under its
+            // own daemon counts as the task's failure, because a task can kill it at every start.
+            Interruption = isRebooted || run.ShimStart < _daemonStart ? TaskErrorKind.HostEvent : null,
+        };
     }
 
     private static ContainerObservation Ended(ContainerObservation seen, RunRecord? run, ExitRecord exit) => seen with

@@ -1,0 +1,156 @@
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Transport;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Sessions;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+
+namespace Orchestrator.Tests.Unit.Tasks;
+
+/// <summary>The texts of released versions convert to fields, and with the fields, any text gives the same decision.</summary>
+internal sealed class ReleasedTextTests
+{
+    private const string Reworded = "other words";
+
+    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
+
+    [TestCase("left", NodeConditions.Left)]
+    [TestCase("left; it has stopped its exclusive tasks", NodeConditions.Left | NodeConditions.Fenced)]
+    [TestCase("heartbeat failure", NodeConditions.None)]
+    [TestCase("heartbeat failure; it has stopped its exclusive tasks", NodeConditions.Fenced)]
+    [TestCase("heartbeat failure; its daemon has stopped", NodeConditions.NoDaemon)]
+    public void A_node_status(string released, NodeConditions expected)
+    {
+        var ready = new Node { Id = new NodeId("one"), Status = new() { State = NodeState.Ready } };
+        var down = expected.HasFlag(NodeConditions.Left)
+            ? NodeChanges.Gone(ready, hasExclusiveTasks: false, Now)!
+            : NodeChanges.Lost(ready, expected.HasFlag(NodeConditions.NoDaemon), Now)!;
+        if (expected.HasFlag(NodeConditions.Fenced))
+            down = down with { Status = down.Status.AsFenced() };
+        var old = Formats.ToStore(down, Formats.DataSafety);
+
+        Assert.That((old.Status.Message, old.Status.Conditions), Is.EqualTo((released, expected)));
+        Assert.That(Formats.OfNode(old), Is.LessThan(Formats.Version05));
+        var status = down.Status with { Message = Reworded };
+        Assert.That(
+            (status.HasLeft, status.IsFenced, status.HasNoDaemon),
+            Is.EqualTo((expected.HasFlag(NodeConditions.Left), expected.HasFlag(NodeConditions.Fenced), expected.HasFlag(NodeConditions.NoDaemon))));
+    }
+
+    [TestCase(TaskState.Failed, "ended by a shutdown of the host", TaskErrorKind.HostEvent)]
+    [TestCase(TaskState.Failed, "ended by a shutdown of the engine", TaskErrorKind.EngineEvent)]
+    [TestCase(TaskState.Failed, "the container ended while the engine was unavailable", TaskErrorKind.EngineEvent)]
+    [TestCase(TaskState.Failed, "task: non-zero exit (unknown): the exit code was lost: the host was rebooted", TaskErrorKind.HostEvent)]
+    [TestCase(TaskState.Failed, "the task's secrets and configs were lost because the host restarted after it was prepared", TaskErrorKind.HostEvent)]
+    [TestCase(TaskState.Failed, "init container a ended by a shutdown of the engine", TaskErrorKind.EngineEvent, "a")]
+    [TestCase(TaskState.Failed, "init container a failed: exit code 1: ended by a shutdown of the host", TaskErrorKind.Other, "a")]
+    [TestCase(TaskState.Failed, "task: non-zero exit (143)", TaskErrorKind.Other)]
+    [TestCase(TaskState.Failed, "task: non-zero exit (137): out of memory", TaskErrorKind.Other, "", true)]
+    [TestCase(TaskState.Failed, "task: non-zero exit (1): one of its processes was killed for lack of memory", TaskErrorKind.Other, "", true)]
+    [TestCase(TaskState.Running, "restarting: task: non-zero exit (1)", TaskErrorKind.Restarting)]
+    [TestCase(TaskState.Running, "not ready: status 500", TaskErrorKind.NotReady)]
+    [TestCase(TaskState.Running, "not ready: sidecar a is restarting: exit code 1", TaskErrorKind.NotReady, "a")]
+    [TestCase(TaskState.Starting, "sidecar a: status 500", TaskErrorKind.NotReady, "a")]
+    [TestCase(TaskState.Running, "not ready: sidecar a is starting", TaskErrorKind.Other, "a")]
+    [TestCase(TaskState.Running, "not ready: waiting for the health check", TaskErrorKind.Other)]
+    [TestCase(TaskState.Running, "not ready: starting again", TaskErrorKind.Other)]
+    public void A_task_error(TaskState state, string released, TaskErrorKind kind, string container = "", bool isOutOfMemory = false)
+    {
+        var old = new TaskStatus { State = state, Error = released, Containers = [new() { Name = "a" }] };
+        var details = new TaskError { Kind = kind, Container = container, IsOutOfMemory = isOutOfMemory };
+
+        Assert.That(old.Details, Is.EqualTo(details));
+        Assert.That(Decisions(old.WithError(Reworded, details)), Is.EqualTo(Decisions(old)));
+        Assert.That(Decisions(old.WithError(released)), Is.EqualTo(Decisions(old.WithError(Reworded))), "fields override the text");
+
+        static object Decisions(TaskStatus status)
+        {
+            var task = TaskWith(status);
+            return (TaskEnds.Counts(task), FailureCauses.IsDegraded(task), FailureCauses.ContainerOf(task), status.Details.IsOutOfMemory);
+        }
+    }
+
+    [Test]
+    public void A_refused_host_path()
+    {
+        var refusal = new RuntimeException(RuntimeFailure.Rejected, "bind source path does not exist: /srv/pg/wal");
+        var path = EngineFailures.RefusedPath(refusal, [Bind("/srv/pg"), Bind("/srv/pg/wal/"), Bind("/srv/web")]);
+        var old = new TaskStatus { Error = refusal.Message };
+
+        Assert.That(path, Is.EqualTo("/srv/pg/wal"));
+        foreach (var status in new[] { old, old.WithError(Reworded, new() { HostPath = path! }) })
+            Assert.That((status.CannotMount("/srv/pg"), status.CannotMount("/srv/web")), Is.EqualTo((true, false)));
+        Assert.That(old.WithError(refusal.Message).CannotMount("/srv/pg"), Is.False);
+
+        static Mount Bind(string source) => new() { Type = MountType.Bind, Source = source, Target = "/data" };
+    }
+
+    [TestCase("checking that the task keeps running before it receives requests", TrialHolder.Node)]
+    [TestCase("the leader checks that the task listens and keeps running", TrialHolder.Leader)]
+    [TestCase("starting", TrialHolder.None)]
+    public void A_trial(string released, TrialHolder holder)
+    {
+        var old = new TaskStatus { State = TaskState.Starting, Message = released };
+        foreach (var status in new[] { old, old with { Message = Reworded, StoredTrial = holder } })
+            Assert.That((status.Trial, LeaderTrials.Holds(TaskWith(status))), Is.EqualTo((holder, holder == TrialHolder.Leader)));
+    }
+
+    [TestCase(Formats.DataSafety)]
+    [TestCase(Formats.Version05)]
+    public void The_fields_of_a_task_are_stored_once_all_managers_can_read_them(int level)
+    {
+        var plane = new ControlPlane();
+        plane.Propose(new Transaction { Format = level });
+        var node = plane.AddNode("one");
+        plane.AddService("web", 1);
+        plane.Settle();
+        var status = new TaskStatus { State = TaskState.Failed, StoredTrial = TrialHolder.Node, HasUnappliedUploads = true }
+            .WithError(ReleasedTexts.HostShutdown, TaskError.Of(TaskErrorKind.HostEvent));
+        var update = new TaskStatusUpdate { TaskId = plane.State.Tasks.Values.Single().Id, Status = status };
+
+        var stored = (ServiceTask)StatusDecision.Decide(plane.State, [new(node.Id, update)], plane.Now).Single().Value!;
+
+        Assert.That(Formats.OfTask(stored) == Formats.Version05, Is.EqualTo(level == Formats.Version05));
+        Assert.That(TaskEnds.CauseOf(stored), Is.EqualTo(StopCause.HostEvent));
+    }
+
+    [TestCase("manually requested rollback", UpdateReason.Requested)]
+    [TestCase("canary analysis: waiting for x (failed requests: canary 0 of 1)", UpdateReason.CanaryAnalysis, "waiting for x")]
+    [TestCase("canary promoted: it received no requests", UpdateReason.CanaryPromoted)]
+    [TestCase("update completed: canary promoted: it received no requests", UpdateReason.CanaryPromoted)]
+    [TestCase("update completed, but was not verified: the namespace's quota allows no task", UpdateReason.Unverified)]
+    [TestCase("update in progress", UpdateReason.None)]
+    public void An_update_status(string released, UpdateReason reason, string wait = "")
+    {
+        var old = Formats.ToStore(new UpdateStatus().WithMessage(released, reason), Formats.DataSafety);
+        Assert.That((old.StoredReason, old.Reason, ReleasedTexts.WaitOf(old)), Is.EqualTo((UpdateReason.None, reason, wait)));
+        Assert.That(old.WithMessage(Reworded, reason).Reason, Is.EqualTo(reason));
+    }
+
+    [TestCase("update waits for migrate to complete", UpdateStatusDto.Held, "True False False")]
+    [TestCase("canary analysis: waiting", UpdateStatusDto.CanaryAnalysis, "False True False")]
+    [TestCase("update completed: canary promoted: ok", UpdateStatusDto.CanaryPromoted, "False True False")]
+    [TestCase("update completed, but was not verified: quota", UpdateStatusDto.Unverified, "False False True")]
+    [TestCase("update in progress", null, "False False False")]
+    public void An_update_in_the_client(string released, string? reason, string expected)
+    {
+        foreach (var status in new UpdateStatusDto[] { new() { Message = released }, new() { Message = Reworded, Code = reason } })
+        {
+            var seen = ServiceObserver.Combine(new ServiceDto { UpdateStatus = status }, [], []);
+            Assert.That($"{seen.IsHeld} {seen.IsAnalyzed} {seen.IsUnverified}", Is.EqualTo(expected));
+        }
+    }
+
+    [Test]
+    public void A_restart_in_place_and_unapplied_uploads()
+    {
+        const string notice = "the uploaded files were not applied to /data, because a task has written data there";
+        Assert.That(LegacyErrors.IsRestarting(new() { Err = "restarting: the container has exited" }), Is.True);
+        Assert.That(LegacyErrors.HasUnappliedUploads(new() { Notice = notice }), Is.True);
+        Assert.That(ReleasedTexts.HasUnappliedUploads(new() { Notice = notice }), Is.True);
+    }
+
+    private static ServiceTask TaskWith(TaskStatus status) => new() { Id = new TaskId("t"), ServiceId = new ServiceId("s"), Status = status };
+}

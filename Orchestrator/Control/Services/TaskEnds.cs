@@ -1,0 +1,24 @@
+using Orchestrator.Control.Safety;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>Decides whether an end that no manager has asked for counts against the task. Pure.</summary>
+internal static class TaskEnds
+{
+    /// <summary>
+    /// The task has ended, and that counts against restart attempts, backoff limits and updates. The caller decides
+    /// whether a completion counts.
+    /// </summary>
+    public static bool Counts(ServiceTask task) =>
+        task.Status.State.IsTerminal() && StopRules.Of(CauseOf(task)).IsFailure;
+
+    /// <summary>The task has failed or was rejected, and neither its host nor its engine caused that.</summary>
+    public static bool HasFailed(ServiceTask task) =>
+        task.Status.State is TaskState.Failed or TaskState.Rejected && Counts(task);
+
+    /// <summary>An orphaned task was fenced by its node, never started by its engine, or lost with its node.</summary>
+    public static StopCause CauseOf(ServiceTask ended) => ended.Status
+        is { State: TaskState.Orphaned } or { Details.Kind: TaskErrorKind.HostEvent or TaskErrorKind.EngineEvent }
+        ? StopCause.HostEvent
+        : StopCause.Exited;
+}

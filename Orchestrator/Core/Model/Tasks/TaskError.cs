@@ -1,0 +1,50 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The facts behind <see cref="TaskStatus.Error"/>. Decisions read these, never the text.</summary>
+[MessagePackObject]
+public sealed record TaskError
+{
+    /// <summary>For no error, and for an error that no decision distinguishes.</summary>
+    public static readonly TaskError Other = new();
+
+    [Key(0)] public TaskErrorKind Kind { get; init; }
+
+    /// <summary>The init container or sidecar that has the error; empty for the main container.</summary>
+    [Key(1)] public string Container { get; init; } = "";
+
+    /// <summary>The kernel has killed a process of that container for lack of memory.</summary>
+    [Key(2)] public bool IsOutOfMemory { get; init; }
+
+    /// <summary>The normalized host path that the runtime could not mount; otherwise empty.</summary>
+    [Key(3)] public string HostPath { get; init; } = "";
+
+    public static TaskError Of(TaskErrorKind kind) => new() { Kind = kind };
+}
+
+public enum TaskErrorKind
+{
+    Other = 0,
+
+    /// <summary>A readiness probe fails, the task does not listen, or a sidecar is restarted. Not a normal start.
+    /// </summary>
+    NotReady = 1,
+
+    /// <summary>The main container has exited, and waits for its restart in place.</summary>
+    Restarting = 2,
+
+    /// <summary>A shutdown, reboot or crash of the host has ended the task.</summary>
+    HostEvent = 3,
+
+    /// <summary>A shutdown, restart or crash of the engine has ended the task.</summary>
+    EngineEvent = 4,
+}
+
+/// <summary>Who keeps a ready task in the starting state for its <see cref="Assignment.Trial"/>.</summary>
+public enum TrialHolder
+{
+    None = 0,
+    Node = 1,
+    Leader = 2,
+}
