@@ -27,10 +27,12 @@ internal static class RemovalOrder
         if (state.Level < Formats.Version05 || state.Revision(service.Id, service.Revision) is not { } last
             || !Dependents.RevisionsOf(state, last).Any(dependent => Awaits(state, last, dependent, now, now)))
             return [Change.Delete(service)];
-        var stop = new DeferredStop
-        {
-            RemovedAt = now, VirtualAddresses = service.VirtualAddresses, PrimaryAddresses = service.PrimaryAddresses,
-        };
+        var stop = new DeferredStop { RemovedAt = now };
+        if (HasReachableTask(state, service.Id))
+            stop = stop with
+            {
+                VirtualAddresses = service.VirtualAddresses, PrimaryAddresses = service.PrimaryAddresses,
+            };
         // The service must release its addresses before the revision can claim them.
         return [Change.Delete(service), Change.Update(last with { DeferredStop = stop })];
     }
@@ -51,7 +53,7 @@ internal static class RemovalOrder
     public static Service? StillServing(StateSnapshot state, ServiceId id)
     {
         if (state.RevisionsOf(id).LastOrDefault() is not { DeferredStop: { } stop } last || IsReplaced(state, last)
-            || !state.TasksOf(id).Values.Any(task => MayKeepRunning(task) && !task.Addresses.IsEmpty))
+            || !HasReachableTask(state, id))
             return null;
         var labels = last.Spec.Labels.Remove(GatewayOptions.Domains.Label).Remove(AutoscaleOptions.Policy.Label);
         return new Service
@@ -63,6 +65,9 @@ internal static class RemovalOrder
 
     public static bool MayKeepRunning(ServiceTask task) =>
         task is { Desired: TaskState.Running, Status.State: TaskState.Starting or TaskState.Running };
+
+    private static bool HasReachableTask(StateSnapshot state, ServiceId id) =>
+        state.TasksOf(id).Values.Any(task => MayKeepRunning(task) && !task.Addresses.IsEmpty);
 
     /// <summary>A new service has taken the name, and may need the resources or the data.</summary>
     private static bool IsReplaced(StateSnapshot state, ServiceRevision last) =>
