@@ -161,9 +161,14 @@ internal sealed class DumpRestoreTests
     }
 
     [Test]
-    public void Every_voluntary_stop_waits([Values] StopPurpose purpose) => Assert.That(
-        new AvailabilityGate(_rig.State).ReasonToWait([_rig.State.Task(_task)!], purpose),
-        Is.EqualTo("volume data is being restored"));
+    public void Only_the_stops_that_cannot_wait_interrupt_it() => Assert.That(
+        Enum.GetValues<StopCause>().Where(cause =>
+            StopPermit.Request(new AvailabilityGate(_rig.State, default), [_rig.State.Task(_task)!], cause, out _) is not null),
+        Is.EquivalentTo(
+        [
+            StopCause.Unknown, StopCause.Exited, StopCause.HostEvent, StopCause.NodeLost, StopCause.ForcedDrain, StopCause.RunEnded,
+            StopCause.OwnerStopped, StopCause.VolumeSwitch, StopCause.OutdatedCopy,
+        ]));
 
     [Test]
     public void A_backup_delays_no_update()

@@ -350,7 +350,7 @@ public sealed class AvailabilityGateTests
         VolumeHolds.Mark(draft, [.. draft.CopiesOf(volume)], hold);
         Plane.Apply([Change.Create(new VolumeMove { Id = volume }), .. draft.Changes]);
         draft = new VolumeDraft(State, Plane.Now);
-        var stop = VolumeHolds.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopPurpose.VolumeCopy, Plane.Now);
+        var stop = VolumeHolds.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopCause.VolumeCopy, Plane.Now);
         return stop with { Changes = [.. draft.Changes, .. stop.Changes] };
     }
 }

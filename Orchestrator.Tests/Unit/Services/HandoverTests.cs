@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Tests.Unit.Builders;
@@ -22,7 +23,7 @@ public sealed class HandoverTests
     {
         var id = Converged("db", 1, ("bind", "/srv"));
         plane.AddNetworkedNode("b", 2);
-        plane.Apply(Change.Update(plane.Running(id).Single().Evicted(new Eviction { Reason = "rebalanced", Gentle = true, At = plane.Now })));
+        plane.Apply(Change.Update(StopPermit.RequestMove(plane.Running(id).Single(), isDrain: false, "rebalanced", plane.Now)));
         plane.Settle();
         plane.RunAgents();
         plane.Settle();

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
@@ -136,7 +137,8 @@ internal sealed class LifecycleStory
     private void Kill(string name) => _plane.Report(Running(name), TaskState.Failed, "killed");
 
     private void Delete(string name) =>
-        _plane.Apply(Change.Update(Running(name).Evicted(new Eviction { Reason = "deleted", At = _plane.Now })));
+        _plane.Apply(Change.Update(StopPermit.Request(new(_plane.State, _plane.Now), [Running(name)], StopCause.Deletion, out _)!
+            .Evict(Running(name), "deleted")));
 
     private ServiceTask Running(string name) =>
         _plane.State.Tasks.Values.Single(task => NameOf(task) == name && task.Status.State == TaskState.Running);

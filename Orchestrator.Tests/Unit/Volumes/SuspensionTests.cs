@@ -1,4 +1,5 @@
 using Orchestrator.Control;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Sessions;
@@ -103,7 +104,7 @@ internal sealed class SuspensionTests
             Table = Table.BackupRuns, Operation = "run", Reason = "being backed up", StopsTasks = true,
             MaxDowntime = TimeSpan.FromSeconds(45),
         };
-        var stops = Suspensions.StopUsers(cluster.State, [copy], hold, cluster.Plane.Now);
+        var stops = Suspensions.StopUsers(cluster.State, [copy], hold, StopPermit.Unconditional(cluster.State, StopCause.VolumeSwitch, cluster.Plane.Now), cluster.Plane.Now);
         cluster.Plane.Apply([Change.Update(copy with { Hold = hold }), .. stops]);
         return cluster;
     }

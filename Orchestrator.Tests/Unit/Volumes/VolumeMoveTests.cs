@@ -139,7 +139,7 @@ public sealed class VolumeMoveTests
         var agent = Cluster.Create("agent", Named("data"), change: spec => spec with { Mode = new() { Kind = ModeKind.Global } });
         var (operation, draft) = (new VolumeMove { Id = "operation" }, new VolumeDraft(Cluster.State, Cluster.Plane.Now));
         var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = operation.Id, Reason = "held", StopsTasks = true };
-        var stop = VolumeHolds.Stop(Cluster.State, draft, [CopyOnA()], hold, StopPurpose.VolumeCopy, Cluster.Plane.Now);
+        var stop = VolumeHolds.Stop(Cluster.State, draft, [CopyOnA()], hold, StopCause.VolumeCopy, Cluster.Plane.Now);
         Cluster.Plane.Apply([Change.Create(operation), .. draft.Changes, .. stop.Changes]);
         Cluster.Set(NodeState.Unknown, "a");
         Assert.That(VolumeHolds.AreUsersStopped(Cluster.State, CopyOnA()), Is.False);

@@ -94,9 +94,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         Read(await SendPostAsync(path, body, ct), type);
 
     /// <returns>null if the response has no body</returns>
-    public async Task<T?> PostOptionalAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken ct)
+    public async Task<T?> PostOptionalAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct)
         where T : class =>
-        await SendPostAsync(path, body: null, ct) is { IsEmpty: false } response ? Read(response, type) : null;
+        await SendPostAsync(path, body, ct) is { IsEmpty: false } response ? Read(response, type) : null;
 
     public async Task DeleteAsync(string path, CancellationToken ct) =>
         await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), ct);

@@ -190,7 +190,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         if (!run.IsRestore && state.Level >= Formats.DataSafety)
             hold = hold with { MaxDowntime = Members.Min(member => member.Settings.MaxDowntime) };
         var stop = VolumeHolds.Stop(
-            state, _draft, active, hold, run.IsRestore ? StopPurpose.Restore : StopPurpose.VolumeCopy, now);
+            state, _draft, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
         if (stop.Waiting is { } reason)
             return Wait(reason);
         return Regroup() ??

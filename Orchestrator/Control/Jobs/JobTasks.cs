@@ -13,7 +13,7 @@ internal static class JobTasks
             if (job.Runs.FirstOrDefault(run => run.Number == task.Run) is { } run)
                 StopWhatIsOver(plan, service, run, task);
             else
-                plan.Desire(task, TaskState.Remove);
+                plan.TryStop(task, StopCause.RunEnded, TaskState.Remove);
         Scaling.KeepOneInEach(plan, progress);
         foreach (var run in job.Runs.Where(run => GoesOn(service, run)))
             if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
@@ -34,19 +34,20 @@ internal static class JobTasks
             return;
         if (plan.Done.Contains(task.Place))
         {
-            plan.Desire(task, TaskState.Remove); // the one that it was to replace has done the work after all
+            plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has done the work after all
             return;
         }
         if (!GoesOn(service, run))
-            plan.Dismiss(task, $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
+            plan.TryDismiss(
+                task, StopCause.RunEnded, $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
         else if (task.NodeId is null && task.Revision != run.Template && !task.Status.State.IsTerminal())
         {
-            plan.Desire(task, TaskState.Shutdown); // it waits for what is not asked for any more
+            plan.TryStop(task, StopCause.RunEnded); // it waits for what is not asked for any more
             plan.Create(task.Place, run.Template, task.Restart);
         }
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob
             && (ulong)task.Slot > service.Spec.Mode.TotalCompletions)
-            plan.Dismiss(task, "the job was scaled down");
+            plan.TryDismiss(task, StopCause.RunEnded, "the job was scaled down");
     }
 
     private static void Fill(TaskPlan plan, ServiceMode mode, JobRun run)

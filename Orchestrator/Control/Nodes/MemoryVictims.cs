@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
@@ -38,22 +39,22 @@ internal static class MemoryVictims
             return null; // the report still counts memory that is being released
         var floor = tasks.Values.Where(task => IsInCooldown(context, task))
             .Min(task => (int?)Priority.Of(state, task).Level);
+        var gate = new AvailabilityGate(state, context.Now);
         Victim[] victims =
         [
             .. tasks.Values.Select(task => AsVictim(context, task)).OfType<Victim>()
-                .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= floor)),
+                .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= floor))
+                .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null),
         ];
         // If all of them together cannot end the shortage, its cause is outside the tasks that may be evicted.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
             return null;
         var worst = victims.OrderBy(victim => victim.Level).ThenByDescending(victim => victim.Excess).First();
         var reserved = worst.Reserved > 0 ? $"a reservation of {Amounts.OfBytes(worst.Reserved)}" : "no reservation";
-        return worst.Task.Evicted(new Eviction
-        {
-            Reason = $"{MemoryPressure.EvictionPrefix} on node {node.Description.Hostname}: the task used "
-                + $"{Amounts.OfBytes(worst.Used)} with {reserved}",
-            At = context.Now,
-        });
+        return StopPermit.Request(gate, [worst.Task], StopCause.MemoryPressure, out _)?.Evict(
+            worst.Task,
+            $"{ReleasedTexts.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
+            + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
     }
 
     /// <summary>Tasks that share its network or volumes leave with the task, and so count with it.</summary>

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
@@ -6,6 +7,9 @@ namespace Orchestrator.Control.Nodes;
 /// <summary>Takes tasks away from a node that may not run them any more, whenever the node changed.</summary>
 public sealed class NodeController : IController
 {
+    /// <summary>Neither a replica that becomes ready nor the end of a restore triggers this controller.</summary>
+    private static readonly TimeSpan GatePoll = TimeSpan.FromSeconds(1);
+
     public string Name => "nodes";
 
     public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
@@ -41,13 +45,19 @@ public sealed class NodeController : IController
     {
         if (context.State.Node(new NodeId(key)) is not { } node)
             return new ControllerDecision([], null);
-        var evictions = UnfitTasks.Find(context.State, node).Select(unfit => Change.Update(unfit.Task.Evicted(
-            new Eviction { Reason = unfit.Reason, At = context.Now }))).Concat(Drained(context, node))
-            .DistinctBy(change => change.Key);
+        var gate = new AvailabilityGate(context.State, context.Now);
+        var unfit = UnfitTasks.Find(context.State, node);
+        var evictions = new List<Change>();
+        foreach (var (task, cause, reason) in unfit)
+            if (StopPermit.Request(gate, [task], cause, out _) is { } permit)
+                evictions.Add(Change.Update(permit.Evict(task, reason)));
+        var changes = evictions.Concat(Drained(context, node)).DistinctBy(change => change.Key).ToList();
         // For the node as it was: one that got back what it lost keeps its tasks.
-        var parts = evictions.Chunk(ControllerDecision.MostInOnePart)
-            .Select(part => new Transaction { Changes = [Change.Require(node), .. part] });
-        return new ControllerDecision([.. parts], null);
+        Change[] conditions =
+            [Change.Require(node), .. gate.Conditions().ExceptBy(changes.Select(one => one.Key), one => one.Key)];
+        var parts = changes.Chunk(ControllerDecision.MostInOnePart)
+            .Select(part => new Transaction { Changes = [.. conditions, .. part] });
+        return new ControllerDecision([.. parts], evictions.Count < unfit.Length ? context.Now + GatePoll : null);
     }
 
     /// <summary>
@@ -60,17 +70,15 @@ public sealed class NodeController : IController
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
         var kept = tasks.Where(task => task.Eviction is { Drains: true } && !NodeFitness.IsDrained(context.State, task))
-            .Select(task => Change.Update(task with { Meta = task.Meta.Touched(context.Now), Eviction = null }));
+            .Select(task => Change.Update(StopPermit.CancelMove(task) with { Meta = task.Meta.Touched(context.Now) }));
         if (node.Spec.Availability != Availability.Drain)
             return kept;
-        var eviction = new Eviction
-        {
-            Reason = $"node {node.Description.Hostname} is drained", At = context.Now, Gentle = true, Drains = true,
-        };
+        var reason = $"node {node.Description.Hostname} is drained";
         // A global service's task needs the mark only to count the deadline that may override its budget.
         return tasks.Where(task => task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
                 && (task.OnlyNode is null || NodeFitness.IsProtected(context.State, task))
                 && NodeFitness.IsDrained(context.State, task))
-            .Select(task => Change.Update(task.Evicted(eviction))).Concat(kept);
+            .Select(task => Change.Update(StopPermit.RequestMove(task, isDrain: true, reason, context.Now)))
+            .Concat(kept);
     }
 }

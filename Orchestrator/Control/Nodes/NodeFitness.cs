@@ -47,20 +47,23 @@ internal static class NodeFitness
         if (StaysWithOwner(state, task))
             return true;
         // A node that is down would stop the task when it returns, whatever the other replicas do by then.
-        return IsProtected(state, task) && (IsLost(state, task) || !plan.Admits(task, StopPurpose.Eviction));
+        return IsProtected(state, task) && (IsLost(state, task) || !plan.Admits(task, StopCause.Drain));
     }
 
     /// <summary>
-    /// Among the task and its sharers, one restores a dump, or one has a budget and one is bound to the node by its
-    /// data.
+    /// Among the task and its sharers, one restores a dump; or one has a budget or is among the
+    /// <see cref="MemberServices"/>, and one is bound to the node by its data.
     /// </summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
         if (VolumeHolds.RestoredBy(state, task) is not null)
             return true;
         ServiceTask[] together = [.. AvailabilityGate.WithSharers(state, [task])];
-        return together.Any(one => AvailabilityGate.HasBudget(state, one))
+        return together.Any(one => AvailabilityGate.HasBudget(state, one) || IsMember(one))
             && together.Any(one => VolumeFailover.IsPinned(state, one));
+
+        bool IsMember(ServiceTask one) =>
+            state.Service(one.ServiceId) is { } service && !MemberServices.OthersOf(state, service).IsEmpty;
     }
 
     /// <summary>A protected task's sharer stops with it, unless that task <see cref="LeavesLast"/>.</summary>

@@ -1,12 +1,14 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Preemption;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
 
 /// <summary>A task that its node may not run any more, and why.</summary>
-internal sealed record UnfitTask(ServiceTask Task, string Reason);
+internal sealed record UnfitTask(ServiceTask Task, StopCause Cause, string Reason);
 
 /// <summary>
 /// What a node has to give back because it is not what it was: tasks whose constraints it does not meet any more, or
@@ -15,19 +17,25 @@ internal sealed record UnfitTask(ServiceTask Task, string Reason);
 /// </summary>
 internal static class UnfitTasks
 {
+    /// <summary>Without the running tasks that miss a constraint: their services move them within their limits.
+    /// </summary>
     public static ImmutableArray<UnfitTask> Find(StateSnapshot state, Node node)
     {
-        if (!node.IsReady || node.Description.RuntimeError.Length > 0
-            || node.Description.Resources is { NanoCpus: <= 0 } or { MemoryBytes: <= 0 })
-            return []; // nothing is known of it now
+        if (!IsDescribed(node))
+            return [];
         var staying = new List<Occupant>();
         var unfit = ImmutableArray.CreateBuilder<UnfitTask>();
         foreach (var task in state.TasksOn(node.Id).Values)
         {
             if (!task.Status.State.HoldsResources() || Occupant.Of(state, task) is not { IsLeaving: false } occupant)
                 continue;
-            if (ReasonAgainst(occupant, node, state) is { } reason)
-                unfit.Add(new UnfitTask(task, reason));
+            if (UnmetConstraint(state, task, node) is { } unmet)
+            {
+                if (task is not { Run: 0, Status.State: TaskState.Running })
+                    unfit.Add(new UnfitTask(task, StopCause.Constraints, unmet));
+            }
+            else if (LostUnit(task, node) is { } lost)
+                unfit.Add(new UnfitTask(task, StopCause.Capacity, lost));
             else
                 staying.Add(occupant);
         }
@@ -36,12 +44,41 @@ internal static class UnfitTasks
         return unfit.ToImmutable();
     }
 
-    private static string? ReasonAgainst(Occupant occupant, Node node, StateSnapshot state)
+    /// <returns>why the task's node no longer meets its constraints; null if it does, or if that is unknown</returns>
+    public static string? UnmetConstraint(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } id && state.Node(id) is { } node && IsDescribed(node)
+            ? UnmetConstraint(state, task, node)
+            : null;
+
+    /// <summary>For a task with an unmet constraint: whether a replacement could run elsewhere.</summary>
+    public static bool HasOtherNode(StateSnapshot state, ServiceTask task)
     {
-        foreach (var constraint in ParsedConstraints.Of(occupant.Spec).Hard)
-            if (constraint?.Holds(node) == false && !UpToDate.MayStay(state, occupant.Holder, node))
+        var spec = state.SpecOf(task);
+        if (task.OnlyNode is not null)
+            return Coverage.HasNodeFor(state, task.ServiceId, spec);
+        return !VolumeFailover.IsPinned(state, task)
+            && state.Nodes.Values.Any(node => node.TakesTasks && PlacementFit.ReasonAgainst(node, spec) is null);
+    }
+
+    /// <summary>For a task with an unmet constraint: its stop would use up the budget for good.</summary>
+    public static bool StaysForBudget(StateSnapshot state, ServiceTask task) =>
+        AvailabilityGate.HasBudget(state, task) && !HasOtherNode(state, task);
+
+    /// <summary>A node that is unreachable, or whose engine is, may lack labels and resources that it has.</summary>
+    private static bool IsDescribed(Node node) => node.IsReady && node.Description
+        is { RuntimeError.Length: 0, Resources: { NanoCpus: > 0, MemoryBytes: > 0 } };
+
+    private static string? UnmetConstraint(StateSnapshot state, ServiceTask task, Node node)
+    {
+        foreach (var constraint in ParsedConstraints.Of(state.SpecOf(task)).Hard)
+            if (constraint?.Holds(node) == false && !UpToDate.MayStay(state, task, node))
                 return $"node {node.Description.Hostname} no longer satisfies {constraint.Text}";
-        var lost = occupant.Holder.Grant?.Generic.FirstOrDefault(
+        return null;
+    }
+
+    private static string? LostUnit(ServiceTask task, Node node)
+    {
+        var lost = task.Grant?.Generic.FirstOrDefault(
             unit => unit.Unit.Length > 0 && !node.Description.Resources.Generic.Contains(unit));
         return lost is null ? null : $"node {node.Description.Hostname} no longer has {lost.Kind}={lost.Unit}";
     }
@@ -70,7 +107,8 @@ internal static class UnfitTasks
             gone.RemoveAt(at);
         }
         return gone.Select(occupant => new UnfitTask(
-            occupant.Holder, $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
+            occupant.Holder, StopCause.Capacity,
+            $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
     }
 
     /// <summary>Measures the first resource of which more is promised than there is; null when there is none.</summary>

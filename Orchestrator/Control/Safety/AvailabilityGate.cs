@@ -6,30 +6,39 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// Decides whether tasks may be stopped voluntarily. Pure; one instance for each decision, in which admitted stops
-/// count against later ones. Propose <see cref="Conditions"/> in the same transaction as the stops.
+/// Applies the <see cref="StopRules"/>. Pure; one instance for each decision, in which admitted stops count against
+/// later ones. Propose <see cref="Conditions"/> in the same transaction as the stops.
 /// </summary>
-internal sealed class AvailabilityGate(StateSnapshot snapshot)
+internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
     /// <summary>A larger service would write all its task ids to the log for each step of an update.</summary>
     private const int MaxRoutineConditions = 256;
 
     private readonly StateSnapshot _state = snapshot.Unscoped;
     private readonly Dictionary<ServiceId, ReadyReplicas> _replicas = [];
+    private readonly Dictionary<ServiceId, ImmutableArray<Service>> _otherMembers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
     /// <summary>Services whose count admitted a stop; true if every ready task is a condition.</summary>
     private readonly Dictionary<ServiceId, bool> _counted = [];
 
-    private ILookup<(string Namespace, string Budget), Service> Members => field ??= _state.Services.Values
+    private bool _hasWaitedForOthers;
+
+    private ILookup<(string Namespace, string Budget), Service> ByBudget => field ??= _state.Services.Values
         .SelectMany(service => DisruptionBudget.Of(service.Spec), (service, budget) => (service, budget.Name))
         .ToLookup(one => (one.service.Namespace, one.Name), one => one.service);
 
     private PrimaryLast DrainOrder =>
         field ??= new(_state, standby => Serves(standby) && NodeFitness.IsDrained(_state, standby));
 
-    /// <summary>The answers so far depend on the tasks of more than one service.</summary>
-    public bool SpansServices => _replicas.Count > 1;
+    public StateSnapshot State => _state;
+
+    public DateTimeOffset Now => now;
+
+    /// <summary>The answers so far depend on more than one service's tasks, so a refused stop must be polled.</summary>
+    public bool NeedsPolling => _hasWaitedForOthers || SpansServices;
+
+    private bool SpansServices => _replicas.Count > 1;
 
     public static bool HasBudget(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { Spec: { Mode.IsJob: false } spec }
@@ -37,42 +46,41 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
 
     /// <param name="tasks">stopped together, and with their sharers</param>
     /// <returns>null if they may stop now</returns>
-    public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopPurpose purpose)
+    public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
-        foreach (var task in tasks)
-            if (VolumeHolds.RestoredBy(_state, task) is { } copy)
-                return VolumeHolds.TextOf(copy);
-        var serving = ServingAmong(tasks, purpose);
-        var ids = serving.Select(task => task.Id).ToHashSet();
-        foreach (var limit in LimitsOf(serving, purpose))
+        var rule = StopRules.Of(cause);
+        if (rule.WaitsForRestore && RestoreAmong(tasks) is { } copy)
         {
-            var lost = serving.Where(task => limit.Services.Contains(task.ServiceId)
-                    && !ReplicasOf(task.ServiceId).IsReadyWithout(task.Place, ids))
-                .DistinctBy(task => (task.ServiceId, task.Place)).ToArray();
-            var others = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
-                - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.Place));
-            if (lost.Length == 0 || others + lost.Length <= limit.Max || (others == 0 && limit.AllowsOneStop))
-                continue;
-            if (others == 0)
-                return $"{limit.Text}, but {Replicas(lost.Length)} would have to stop";
-            return $"{limit.Text}, and {Replicas(others)} {(others == 1 ? "is" : "are")} not ready";
+            _hasWaitedForOthers = true;
+            return VolumeHolds.TextOf(copy);
         }
-        return purpose == StopPurpose.Eviction ? DrainOrder.ReasonToWait(serving) : null;
+        if (rule.Budget < BudgetRule.AtLeastOne)
+            return null;
+        var serving = ServingAmong(tasks, rule);
+        if ((ExceededLimit(serving, rule) ?? AwaitedMember(serving, rule)) is { } reason)
+            return reason;
+        var isDrained = Array.Exists(serving, task => task.Status.IsPrimary && NodeFitness.IsDrained(_state, task));
+        return rule.PrimaryLast && isDrained ? DrainOrder.ReasonToWait(serving) : null;
     }
 
-    /// <summary>Counts the tasks as stopped, unless they must wait.</summary>
-    /// <inheritdoc cref="ReasonToWait"/>
-    public string? Admit(IReadOnlyCollection<ServiceTask> tasks, StopPurpose purpose)
+    /// <summary>For a cause that only prefers tasks within their budgets.</summary>
+    public bool ExceedsBudget(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
-        if (ReasonToWait(tasks, purpose) is { } reason)
+        var rule = StopRules.Of(cause);
+        return rule.Budget != BudgetRule.Ignored && tasks.Any(task => HasBudget(_state, task))
+            && ExceededLimit(ServingAmong(tasks, rule), rule) is not null;
+    }
+
+    /// <summary>Counts the tasks as stopped, unless they must wait. A forecast needs no <see cref="StopPermit"/>.
+    /// </summary>
+    /// <inheritdoc cref="ReasonToWait"/>
+    public string? Admit(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
+    {
+        if (ReasonToWait(tasks, cause) is { } reason)
             return reason;
-        var serving = ServingAmong(tasks, purpose);
-        foreach (var task in serving)
-            _counted.TryAdd(task.ServiceId, false);
-        foreach (var service in LimitsOf(serving, purpose).SelectMany(limit => limit.Services))
-            if (purpose is StopPurpose.VolumeCopy or StopPurpose.Restore || SpansServices
-                || ReplicasOf(service).Expected <= MaxRoutineConditions)
-                _counted[service] = true;
+        var rule = StopRules.Of(cause);
+        if (rule.Budget >= BudgetRule.AtLeastOne)
+            RequireCounts(ServingAmong(tasks, rule), rule);
         CountAsStopped(tasks);
         return null;
     }
@@ -106,6 +114,79 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
 
     private static string Replicas(int count) => count == 1 ? "1 replica" : $"{count} replicas";
 
+    private Volume? RestoreAmong(IEnumerable<ServiceTask> tasks) => _state.Volumes.IsEmpty
+        ? null
+        : tasks.Select(task => VolumeHolds.RestoredBy(_state, task)).FirstOrDefault(copy => copy is not null);
+
+    private string? ExceededLimit(ServiceTask[] serving, StopRule rule)
+    {
+        var ids = serving.Select(task => task.Id).ToHashSet();
+        foreach (var limit in LimitsOf(serving, rule))
+        {
+            var lost = LostAmong(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
+            var others = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
+                - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.Place));
+            if (lost.Length == 0 || others + lost.Length <= limit.Max || (others == 0 && limit.AllowsOneStop))
+                continue;
+            if (others == 0)
+                return $"{limit.Text}, but {Replicas(lost.Length)} would have to stop";
+            return $"{limit.Text}, and {Replicas(others)} {(others == 1 ? "is" : "are")} not ready";
+        }
+        return null;
+    }
+
+    /// <summary>One task for each slot that has no ready task without the stopped ones.</summary>
+    private ServiceTask[] LostAmong(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
+    [
+        .. tasks.Where(task => !ReplicasOf(task.ServiceId).IsReadyWithout(task.Place, stopped))
+            .DistinctBy(task => (task.ServiceId, task.Place)),
+    ];
+
+    private string? AwaitedMember(ServiceTask[] serving, StopRule rule)
+    {
+        var members = Array.FindAll(serving, task => !OtherMembersOf(task, rule).IsEmpty);
+        if (members.Length == 0)
+            return null;
+        foreach (var task in LostAmong(members, [.. serving.Select(one => one.Id)]))
+        {
+            var awaited = OtherMembersOf(task, rule)
+                .Where(other => !Array.Exists(serving, one => one.ServiceId == other.Id))
+                .Where(other => MemberOutages.IsAwaited(_state, other, task, Serves, now)).ToList();
+            var atOnce = rule.Pace == Pace.OneByOne ? 1 : ParallelismOf(_state.Service(task.ServiceId)!);
+            if (atOnce == 0 || awaited.Count < atOnce)
+                continue;
+            _hasWaitedForOthers = true;
+            return $"services with the same image and their own volumes stop in turn, and {awaited[0].Spec.Name} is "
+                + "not ready yet";
+        }
+        return null;
+    }
+
+    private ImmutableArray<Service> OtherMembersOf(ServiceTask task, StopRule rule)
+    {
+        if (rule.Pace == Pace.None)
+            return [];
+        if (!_otherMembers.TryGetValue(task.ServiceId, out var others))
+            _otherMembers[task.ServiceId] = others = MemberServices.OthersOf(_state, _state.Service(task.ServiceId)!);
+        return others;
+    }
+
+    /// <summary>Selects the services whose ready tasks become <see cref="Conditions"/>.</summary>
+    private void RequireCounts(ServiceTask[] serving, StopRule rule)
+    {
+        foreach (var task in serving)
+            _counted.TryAdd(task.ServiceId, false);
+        // Only updates and drains are decided by the service's own reconciliation.
+        foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
+            if (rule.Pace != Pace.Parallelism || SpansServices || ReplicasOf(service).Expected <= MaxRoutineConditions)
+                _counted[service] = true;
+        foreach (var member in serving.SelectMany(task => OtherMembersOf(task, rule)))
+            _counted[member.Id] = true;
+    }
+
+    private static int ParallelismOf(Service service) =>
+        (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
+
     private bool IsBesideHold(ServiceTask task) =>
         (task.Grant is { Shared.IsEmpty: false } || _state.SpecOf(task).Template.HasMounts())
         && _state.VolumesOn(task.NodeId!.Value).Any(copy => copy.Hold is not null);
@@ -114,10 +195,10 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
     /// Stopping any other task costs no availability, so an update can repair a broken service. A backup or move
     /// repairs nothing, so it also spares a task that is about to serve.
     /// </summary>
-    private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopPurpose purpose) =>
+    private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
         .. WithSharers(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
-            && (Serves(task) || (purpose == StopPurpose.VolumeCopy && IsStarting(task)))),
+            && (Serves(task) || (rule.Pace == Pace.OneByOne && IsStarting(task)))),
     ];
 
     private bool IsStarting(ServiceTask task) =>
@@ -137,17 +218,17 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
         return replicas;
     }
 
-    private IEnumerable<Limit> LimitsOf(ServiceTask[] tasks, StopPurpose purpose) =>
+    private IEnumerable<Limit> LimitsOf(ServiceTask[] tasks, StopRule rule) =>
         tasks.DistinctBy(task => task.ServiceId).SelectMany(task => HasBudget(_state, task)
-            ? BudgetsOf(_state.Service(task.ServiceId)!, purpose)
-            : DefaultLimitsOf(_state.Service(task.ServiceId)!, purpose));
+            ? BudgetsOf(_state.Service(task.ServiceId)!, rule)
+            : DefaultLimitsOf(_state.Service(task.ServiceId)!, rule));
 
-    private IEnumerable<Limit> BudgetsOf(Service service, StopPurpose purpose)
+    private IEnumerable<Limit> BudgetsOf(Service service, StopRule rule)
     {
-        var allowsOneStop = purpose is StopPurpose.Update or StopPurpose.Restore;
+        var allowsOneStop = rule.Budget == BudgetRule.AtLeastOne;
         foreach (var budget in DisruptionBudget.Of(service.Spec))
         {
-            ServiceId[] members = [.. Members[(service.Namespace, budget.Name)].Select(one => one.Id).Distinct()];
+            ServiceId[] members = [.. ByBudget[(service.Namespace, budget.Name)].Select(one => one.Id).Distinct()];
             var allowed = budget.MaxUnavailableOf(members.Sum(member => ReplicasOf(member).Expected));
             yield return new(
                 members, allowed, allowsOneStop, $"disruption budget {budget.Name} allows {allowed} unavailable");
@@ -158,13 +239,13 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
     }
 
     /// <summary>Updates and drains are paced by the parallelism, of which a backup or move uses a part.</summary>
-    private Limit[] DefaultLimitsOf(Service service, StopPurpose purpose)
+    private Limit[] DefaultLimitsOf(Service service, StopRule rule)
     {
         var name = service.Spec.Name;
-        if (purpose == StopPurpose.VolumeCopy)
+        if (rule.Pace == Pace.OneByOne)
             return [new([service.Id], 1, true, $"service {name} stops one replica at a time (see --max-unavailable)")];
-        var parallelism = (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
-        if (purpose == StopPurpose.Restore || parallelism == 0 || _state.Volumes.IsEmpty
+        var parallelism = ParallelismOf(service);
+        if (rule.Pace == Pace.None || parallelism == 0 || _state.Volumes.IsEmpty
             || !ReplicasOf(service.Id).IsInterruptedByHold)
             return [];
         return [new([service.Id], parallelism, true, $"a backup, restore or move has interrupted service {name}")];

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
@@ -13,7 +14,7 @@ internal sealed class ReadyReplicas
         var slots = new HashSet<TaskSlot>();
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            if (task.Desired > TaskState.Complete && !IsDrainedMember(state, task))
+            if (task.Desired > TaskState.Complete && !IsDrainedMember(state, task) && !IsLeavingNode(state, task))
                 continue;
             slots.Add(task.Place);
             // The status of a task on an unresponsive node may be outdated.
@@ -47,6 +48,11 @@ internal sealed class ReadyReplicas
         if (tasks.Count == 0)
             _ready.Remove(task.Place);
     }
+
+    /// <summary>A global service's task on an excluded node is unavailable until it has ended.</summary>
+    private static bool IsLeavingNode(StateSnapshot state, ServiceTask task) =>
+        task is { OnlyNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
+        && RollingUpdate.IsStopping(state, task);
 
     /// <summary>A global service wants no task on a drained node, but misses the member whose data is there.</summary>
     private static bool IsDrainedMember(StateSnapshot state, ServiceTask task) => task.OnlyNode is { } node

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
 
@@ -25,10 +26,10 @@ public sealed class DependencyController : IController
     {
         var state = context.State;
         var shared = state.Tasks.GetValueOrDefault(key);
+        var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
         var evictions = state.SharersOf(new TaskId(key)).Values
             .Where(sharer => SharedTasks.IsStaying(sharer) && !SharedTasks.IsThere(shared, sharer))
-            .Select(sharer => Change.Update(sharer.Evicted(
-                new Eviction { Reason = ReasonOf(sharer, key, state), At = context.Now })));
+            .Select(sharer => Change.Update(permit.Evict(sharer, ReasonOf(sharer, key, state))));
         var parts = evictions.Chunk(ControllerDecision.MostInOnePart)
             .Select(part => new Transaction { Changes = [.. part] });
         return new ControllerDecision([.. parts], null);

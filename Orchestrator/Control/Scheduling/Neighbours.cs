@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Affinities;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
@@ -24,6 +25,16 @@ internal sealed class Neighbours
 
     public GroupDependencies DependenciesOf(SchedulingRequest request) =>
         SharedTasks.Of(request, _state, _table, Placed);
+
+    /// <summary>The nodes of the other <see cref="MemberServices"/>, each once for every member there.</summary>
+    public IEnumerable<Candidate> NodesOfMembers(SchedulingRequest request)
+    {
+        if (!request.Spec.Template.HasMounts() || _state.Service(request.Service) is not { } service)
+            return [];
+        return MemberServices.OthersOf(_state, service).SelectMany(member =>
+            _state.PlacedOf(member.Id).Select(placed => _table.Find(placed.Key)).OfType<Candidate>()
+                .Union(Placed.Of(member.Id).Select(placed => _table[placed.Node])));
+    }
 
     /// <summary>Services without whose tasks on a node a group cannot go there, or stay there.</summary>
     public IReadOnlySet<ServiceId> NeededBy(SchedulingRequest request) =>

@@ -41,7 +41,7 @@ internal sealed class RetainedResources
             var next = stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
             var isUpdated = next is not null && next != stopped.Revision
                 && stopped is { Eviction: null, Desired: TaskState.Shutdown };
-            if (isUpdated || VolumeHolds.HasStopped(state, stopped))
+            if (isUpdated || VolumeHolds.HasStopped(stopped))
                 return old;
         }
         return null;

@@ -142,7 +142,7 @@ public sealed class SchedulingController : IController
         [
             Change.Require(made.Node),
             WithReason(refused, now),
-            .. made.Victims.Select(victim => Change.Update(victim.Evicted(made.Eviction))),
+            .. made.Victims.Select(Change.Update),
         ],
     };
 

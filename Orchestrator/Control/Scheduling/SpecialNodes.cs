@@ -29,6 +29,9 @@ internal sealed class SpecialNodes
     private readonly long _group;
     private readonly List<Candidate> _known = [];
 
+    /// <summary>By node: the count of other members, where members are services; null without any.</summary>
+    private readonly Dictionary<Candidate, int>? _members;
+
     public SpecialNodes(
         SchedulingRequest request, CandidateTable table, Neighbours neighbours, RunNetworks networks)
     {
@@ -44,6 +47,11 @@ internal sealed class SpecialNodes
                 Know(table[node]);
         foreach (var node in _dependencies.NodesOfFirst())
             Know(table[node]);
+        foreach (var node in neighbours.NodesOfMembers(request))
+        {
+            _members ??= [];
+            _members[Know(node)] = _members.GetValueOrDefault(node) + 1;
+        }
     }
 
     public SchedulingRequest Request { get; }
@@ -174,7 +182,8 @@ internal sealed class SpecialNodes
         return new GroupRank(
             failures >= ManyFailures ? failures : 0,
             rank.Unmet + unmet,
-            spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0,
+            (spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0)
+                + (_members?.GetValueOrDefault(candidate) ?? 0),
             rank with { Unmet = 0 });
     }
 

@@ -4,10 +4,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Explains why an update, drain or rebalancing has not stopped a task yet. Nothing is stored. Pure.</summary>
+/// <summary>Explains why an update, a drain or another move has not stopped a task yet. Nothing is stored. Pure.</summary>
 internal sealed class BlockedStops(StateSnapshot state)
 {
-    private readonly AvailabilityGate _gate = new(state);
+    private readonly AvailabilityGate _gate = new(state, default);
     private readonly Dictionary<ServiceId, Rollout> _rollouts = [];
 
     /// <returns>null unless the task waits for the <see cref="AvailabilityGate"/></returns>
@@ -16,20 +16,29 @@ internal sealed class BlockedStops(StateSnapshot state)
         if (task.Desired != TaskState.Running || state.Service(task.ServiceId) is not { } service)
             return null;
         var isUpdated = service.UpdateStatus is { IsUnderWay: true } && task.Revision != service.TemplateRevision;
-        if ((!isUpdated && task.Eviction is not { Gentle: true })
-            || _gate.ReasonToWait([task], StopPurpose.Eviction) is not { } reason)
+        var unmet = UnfitTasks.UnmetConstraint(state, task);
+        if (unmet is not null && UnfitTasks.StaysForBudget(state, task))
+            return $"{unmet}; the task stays, because no other node can run it and its service has a budget";
+        if (!isUpdated && unmet is null && task.Eviction is not { Gentle: true })
             return null;
+        var gate = GateOf(service);
+        if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
+            return unmet;
         if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtected(state, task))
             return reason;
         var (progress, successors) = RolloutOf(service);
         var mustStopFirst = progress.StopsFirst(task)
             || (successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsRefused(next));
-        return progress.IsLeaving(task) && mustStopFirst ? _gate.ReasonToWait([task], progress.PurposeOf(task)) : null;
+        if (task.OnlyNode is not null && Coverage.ReasonAgainstRunning(state, task, service.Spec) is not null)
+            return gate.ReasonToWait([task], StopCause.Update) ?? unmet;
+        return progress.CauseOf(task) is { } cause && mustStopFirst ? gate.ReasonToWait([task], cause) ?? unmet : unmet;
     }
 
     /// <returns>null unless every task that the update has yet to replace waits</returns>
     public string? ReasonOfUpdate(Service service)
     {
+        if (Coverage.ReasonToHoldUpdate(state, service) is { } missingNode)
+            return missingNode;
         string? reason = null;
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.TasksOf(service.Id).Values)
@@ -42,6 +51,13 @@ internal sealed class BlockedStops(StateSnapshot state)
         }
         return reason;
     }
+
+    /// <summary>Only members wait by the clock. The end of such a wait changes a task, whose time then shows it.
+    /// </summary>
+    private AvailabilityGate GateOf(Service service) => MemberServices.IsCandidate(state, service)
+        ? new(state, state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta)
+            .Max(meta => meta.UpdatedAt))
+        : _gate;
 
     private Rollout RolloutOf(Service service)
     {

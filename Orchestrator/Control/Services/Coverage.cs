@@ -1,5 +1,7 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
@@ -31,6 +33,66 @@ internal static class Coverage
             || !node.TakesTasks || PlacementFit.ReasonAgainst(node, spec) is not null);
     }
 
+    /// <summary>
+    /// Stops the running tasks on the nodes that the constraints exclude. It follows the rolling update, so that the
+    /// tasks of the new template serve first.
+    /// </summary>
+    public static void StopExcluded(TaskPlan plan, Service service, UpdateProgress progress)
+    {
+        var state = plan.State;
+        var spec = state.Revision(service.Id, progress.TemplateFor(null))!.Spec;
+        var excluded = plan.Wanted.Where(task => ReasonAgainstRunning(state, task, spec) is not null).ToList();
+        if (excluded.Count == 0)
+            return;
+        var hasNode = HasNodeFor(state, service.Id, spec);
+        var allowance = plan.Wanted.Except(excluded).Any(progress.IsMoving)
+            ? 0
+            : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
+        foreach (var task in excluded.OrderBy(task => task.Status.Serves).ThenBy(task => task.Status.IsPrimary))
+        {
+            var reason = ReasonAgainstRunning(state, task, spec)!;
+            if (!PlacementFit.Allows(state.Node(task.OnlyNode!.Value)!, state.SpecOf(task)))
+            {
+                if (hasNode || !AvailabilityGate.HasBudget(state, task))
+                    plan.TryDismiss(task, StopCause.Constraints, reason);
+            }
+            else if (allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))
+                allowance--;
+        }
+    }
+
+    /// <summary>An update to constraints that no node meets stops no task, like that of a replicated service.</summary>
+    /// <returns>why the update cannot proceed; null if it can</returns>
+    public static string? ReasonToHoldUpdate(StateSnapshot state, Service service)
+    {
+        if (service is not { Spec.Mode.Kind: ModeKind.Global, UpdateStatus: { From: { } from } status }
+            || from == service.TemplateRevision || status is { IsUnderWay: false, IsPaused: false }
+            || state.Revision(service.Id, from)?.Spec is not { } before)
+            return null;
+        var excluded = state.Nodes.Values.FirstOrDefault(
+            node => !PlacementFit.Allows(node, service.Spec) && PlacementFit.ReasonAgainst(node, before) is null);
+        return excluded is null || HasNodeFor(state, service.Id, service.Spec)
+            ? null
+            : $"no available node meets the new constraints: {PlacementFit.ReasonAgainst(excluded, service.Spec)}";
+    }
+
+    /// <returns>why <see cref="StopExcluded"/> has to stop the task; null for all other tasks</returns>
+    public static string? ReasonAgainstRunning(StateSnapshot state, ServiceTask task, ServiceSpec spec) =>
+        task is { Run: 0, Status.State: TaskState.Running, OnlyNode: { } only }
+        && state.Node(only) is { Spec.Availability: not Availability.Drain } node
+            ? PlacementFit.ReasonAgainst(node, spec)
+            : null;
+
+    /// <summary>A node that is paused or full counts if its task runs.</summary>
+    public static bool HasNodeFor(StateSnapshot state, ServiceId service, ServiceSpec spec)
+    {
+        var running = state.TasksOf(service).Values
+            .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running })
+            .Select(task => task.OnlyNode).ToHashSet();
+        return state.Nodes.Values.Any(node => (node.TakesTasks || (node.IsReady && running.Contains(node.Id)))
+            && PlacementFit.ReasonAgainst(node, spec) is null);
+    }
+
     private static void Clear(TaskPlan plan, ulong run, ServiceSpec spec)
     {
         foreach (var task in plan.Tasks)
@@ -38,11 +100,20 @@ internal static class Coverage
             if (task.Run != run || task.OnlyNode is not { } only)
                 continue;
             if (plan.State.Node(only) is not { } node)
-                plan.Desire(task, TaskState.Remove); // nothing else would ever clear its history away
-            else if (task.Desired <= TaskState.Complete && !Restarts.IsLast(plan.State, task)
-                && PlacementFit.ReasonAgainst(node, spec) is { } reason && !NodeFitness.LeavesLast(plan.State, task)
-                && !NodeFitness.WaitsForBudget(plan, task))
-                plan.Dismiss(task, reason);
+            {
+                plan.TryStop(task, StopCause.NodeLost, TaskState.Remove); // nothing else would clear its history
+                continue;
+            }
+            if (task.Desired > TaskState.Complete || Restarts.IsLast(plan.State, task)
+                || PlacementFit.ReasonAgainst(node, spec) is not { } reason)
+                continue;
+            if (node.Spec.Availability == Availability.Drain)
+            {
+                if (!NodeFitness.LeavesLast(plan.State, task) && !NodeFitness.WaitsForBudget(plan, task))
+                    plan.TryDismiss(task, StopCause.ForcedDrain, reason);
+            }
+            else if (ReasonAgainstRunning(plan.State, task, spec) is null)
+                plan.TryDismiss(task, StopCause.Constraints, reason);
         }
     }
 

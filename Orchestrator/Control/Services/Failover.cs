@@ -24,7 +24,7 @@ internal static class Failover
                 if (!isTakenOver && MayReturn(plan, task))
                     plan.PutOnStandby(task);
                 else
-                    plan.Desire(task, TaskState.Shutdown);
+                    plan.TryStop(task, StopCause.NodeLost);
             if (others.Contains(slot.Key))
                 continue;
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;
@@ -16,7 +17,8 @@ internal static class HeldResources
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
         var blocking = leaving.Where(old => old.Status.State.HoldsResources()
-            && (progress.IsOutdated(old) || progress.StopsFirst(old) || NodeFitness.IsDrained(plan.State, old))
+            && (progress.CauseOf(old) is StopCause.Update or StopCause.Constraints || progress.StopsFirst(old)
+                || NodeFitness.IsDrained(plan.State, old))
             && successors.TryGetValue(progress.SlotOf(old), out var next) && IsRefused(next)).ToList();
         ServiceTask[] Waiting() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
 
@@ -67,12 +69,10 @@ internal static class HeldResources
             .Concat(state.TasksOf(waiting[0].ServiceId).Values
                 .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id)))
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)
-            .Select(task => Change.Update(task with
+            .Select(task => Change.Update(StopPermit.Retire(task with
             {
-                Meta = task.Meta.Touched(plan.Now),
-                Desired = TaskState.Shutdown,
-                Status = task.Status with { State = TaskState.Shutdown },
-            }));
+                Meta = task.Meta.Touched(plan.Now), Status = task.Status with { State = TaskState.Shutdown },
+            })));
         var assumed = StateStore.After(state, new Transaction { Changes = [.. ended] }, out _) ?? state;
         return
         [

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
@@ -43,5 +44,7 @@ internal static class QuietService
         task is { Desired: TaskState.Running, Eviction: null, OnlyNode: null, Run: 0 }
         && task.Revision == service.TemplateRevision && !task.Status.State.IsTerminal()
         && (task.NodeId is not { } id
-            || state.Node(id) is { IsDown: false, Spec.Availability: not Availability.Drain });
+            || state.Node(id) is { IsDown: false, Spec.Availability: not Availability.Drain })
+        && (service.Spec.Template.Placement is not { Constraints.IsEmpty: false }
+            || UnfitTasks.UnmetConstraint(state, task) is null);
 }

@@ -17,7 +17,7 @@ internal static class Removal
         if (waits)
             plan.WakeAt(plan.Now + DependentsPoll);
         foreach (var task in plan.Tasks.Where(task => !waits || !RemovalOrder.MayKeepRunning(task)))
-            plan.Desire(task, TaskState.Remove);
+            plan.TryStop(task, StopCause.Removal, TaskState.Remove);
         Reaper.Apply(plan, historyLimit: 0);
         var decision = plan.ToDecision();
         if (waits)

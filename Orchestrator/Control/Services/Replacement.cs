@@ -10,15 +10,28 @@ internal static class Replacement
         var successors = progress.Successors();
         foreach (var task in plan.Wanted)
         {
-            var isFollowed = progress.IsLeaving(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
+            var hasSuccessor = progress.IsLeaving(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
                 && !progress.OutlastsRetry(task, next);
-            if (isFollowed && (task.Status.State.IsTerminal() || NodeFitness.MustLeave(plan, task)))
-                plan.Desire(task, TaskState.Shutdown); // what is there to replace it is not made a second time
-            else if (task.Status.State.IsTerminal())
-                AfterEnd(plan, progress, task);
-            else if (progress.IsGivenUp(task)) // the working template need not wait for the failed one's delay
-                Replace(plan, progress, task, Move(task, plan.Now) with { NotBefore = plan.Now });
-            else if (NodeFitness.MustLeave(plan, task) || task.Eviction is { Gentle: false })
+            if (task.Status.State.IsTerminal())
+            {
+                if (hasSuccessor)
+                    plan.Retire(task);
+                else
+                    AfterEnd(plan, progress, task);
+            }
+            else if (progress.IsGivenUp(task))
+            {
+                // The working template need not wait for the failed one's delay.
+                if (plan.TryStop(task, StopCause.Update))
+                    CreateFor(plan, progress, task, Move(task, plan.Now) with { NotBefore = plan.Now });
+            }
+            else if (NodeFitness.MustLeave(plan, task))
+            {
+                var cause = NodeFitness.IsLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
+                if (plan.TryStop(task, cause) && !hasSuccessor)
+                    CreateFor(plan, progress, task, Move(task, plan.Now));
+            }
+            else if (task.Eviction is { Gentle: false })
                 Replace(plan, progress, task, Move(task, plan.Now));
         }
     }
@@ -70,7 +83,7 @@ internal static class Replacement
 
     private static void Replace(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
     {
-        plan.Desire(task, TaskState.Shutdown);
+        plan.Retire(task);
         CreateFor(plan, progress, task, restart);
     }
 

@@ -81,7 +81,10 @@ internal static class Scaling
             .ThenBy(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal);
         foreach (var spare in best.Skip(1))
-            plan.Desire(spare, spare.Status.State.IsTerminal() ? TaskState.Shutdown : TaskState.Remove);
+            if (spare.Status.State.IsTerminal())
+                plan.Retire(spare);
+            else
+                plan.TryStop(spare, StopCause.Duplicate, TaskState.Remove);
     }
 
     private static void Grow(TaskPlan plan, ulong template, int[] taken, int count)
@@ -93,11 +96,9 @@ internal static class Scaling
     /// <summary>The slots go with their history: nothing would ever clear that away.</summary>
     private static void Shrink(TaskPlan plan, HashSet<int> slots)
     {
-        // All of them wait, because a gap in the slot numbers would remain if the service grew again meanwhile.
-        if (plan.Wanted.Any(task => slots.Contains(task.Slot) && plan.WaitsForRestore(task)))
-            return;
-        foreach (var task in plan.Tasks.Where(task => slots.Contains(task.Slot)))
-            plan.Desire(task, TaskState.Remove);
+        // All or none, because a gap in the slot numbers would remain if the service grew again meanwhile.
+        if (slots.Count > 0)
+            plan.TryStop([.. plan.Tasks.Where(one => slots.Contains(one.Slot))], StopCause.ScaleDown, TaskState.Remove);
     }
 
     /// <summary>

@@ -42,6 +42,8 @@ public static class ServiceReconciler
                 break;
         }
         RollingUpdate.Apply(plan, progress);
+        if (service.Spec.Mode.Kind == ModeKind.Global)
+            Coverage.StopExcluded(plan, service, progress);
         RollingUpdate.Promote(plan, progress);
         Reaper.Apply(plan, history);
         var decision = plan.ToDecision();

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -88,75 +87,61 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>A gate that knows of the tasks that the plan has stopped so far.</summary>
     public AvailabilityGate NewGate()
     {
-        var gate = new AvailabilityGate(State);
+        var gate = new AvailabilityGate(State, Now);
         gate.CountAsStopped(_touched.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
             .Where(task => task.Desired > TaskState.Complete));
         return gate;
     }
 
-    /// <summary>Whether the task may be stopped voluntarily. If so, it counts as stopped.</summary>
+    /// <summary>Whether the task could be stopped now. If so, it counts as stopped.</summary>
     /// <param name="gate">by default the plan's own, whose conditions are part of the decision</param>
-    public bool Admits(ServiceTask task, StopPurpose purpose, AvailabilityGate? gate = null)
-    {
-        if (WaitsForRestore(task))
-            return false;
-        gate ??= _gate ??= NewGate();
-        if (gate.Admit([task], purpose) is null)
-            return true;
-        if (gate.SpansServices || State.SharersOf(task.Id).Count > 0)
-            WakeAt(Now + BudgetPoll);
-        return false;
-    }
+    public bool Admits(ServiceTask task, StopCause cause, AvailabilityGate? gate = null) =>
+        PermitFor([task], cause, gate) is not null;
 
-    /// <summary>Whether the task must keep running to restore a dump. If so, the decision is retried soon.</summary>
-    public bool WaitsForRestore(ServiceTask task)
+    /// <summary>Stops all of the tasks, or none if the rules of the cause do not allow it now.</summary>
+    /// <param name="desired">Shutdown, or Remove to delete them afterwards</param>
+    public bool TryStop(IReadOnlyCollection<ServiceTask> tasks, StopCause cause, TaskState desired = TaskState.Shutdown)
     {
-        if (VolumeHolds.RestoredBy(State, task) is null)
+        ServiceTask[] running = [.. tasks.Where(task => _tasks[task.Key].Desired <= TaskState.Complete)];
+        if (PermitFor(running, cause) is not { } permit)
             return false;
-        WakeAt(Now + BudgetPoll);
+        foreach (var task in tasks)
+            Replace(permit.Stop(_tasks[task.Key], desired));
         return true;
     }
 
-    /// <summary>Stops a task that could keep running, unless its service cannot spare it now.</summary>
-    public bool TryStop(ServiceTask task, StopPurpose purpose)
+    /// <inheritdoc cref="TryStop(IReadOnlyCollection{ServiceTask}, StopCause, TaskState)"/>
+    public bool TryStop(ServiceTask task, StopCause cause, TaskState desired = TaskState.Shutdown) =>
+        _tasks[task.Key].Desired >= desired || TryStop([task], cause, desired);
+
+    /// <summary>Stops a task that has not failed, and records the reason for people.</summary>
+    public bool TryDismiss(ServiceTask task, StopCause cause, string reason)
     {
-        if (!Admits(task, purpose))
+        var current = _tasks[task.Key];
+        if (current.Status.State.IsTerminal() || current.Desired >= TaskState.Shutdown)
+            return TryStop(task, StopCause.Exited);
+        if (PermitFor([task], cause) is not { } permit)
             return false;
-        Desire(task, TaskState.Shutdown);
+        Put(StopPermit.Retire(permit.Evict(current, reason)));
         return true;
     }
 
-    public void Desire(ServiceTask task, TaskState desired)
-    {
-        if (_tasks[task.Key].Desired < desired)
-            Put(_tasks[task.Key] with { Desired = desired });
-    }
+    /// <inheritdoc cref="StopPermit.Retire"/>
+    public void Retire(ServiceTask task) => Replace(StopPermit.Retire(_tasks[task.Key]));
 
     /// <summary>Lets a held task start.</summary>
     /// <param name="after">the task whose end the node must wait for; null for none</param>
     public void Release(ServiceTask task, ServiceTask? after)
     {
         if (after is null)
-            Desire(task, task.Goal);
+            Replace(StopPermit.Started(_tasks[task.Key]));
         else if (task.StartsAfter is null)
             Put(_tasks[task.Key] with { StartsAfter = after.Id });
     }
 
-    /// <summary>It is to stop though nothing is wrong with it: people find the reason at the task.</summary>
-    public void Dismiss(ServiceTask task, string reason)
-    {
-        if (task.Status.State.IsTerminal())
-            Desire(task, TaskState.Shutdown);
-        else if (task.Desired < TaskState.Shutdown)
-            Put(_tasks[task.Key].Evicted(new Eviction { Reason = reason, At = Now }) with
-            {
-                Desired = TaskState.Shutdown,
-            });
-    }
-
     /// <summary>It need not leave its node any more.</summary>
     public void Keep(ServiceTask task, DateTimeOffset until) =>
-        Put(_tasks[task.Key] with { Eviction = null, StaysUntil = until });
+        Put(StopPermit.CancelMove(_tasks[task.Key]) with { StaysUntil = until });
 
     public void Observe(ServiceTask task, TaskState state, string message) =>
         Put(_tasks[task.Key] with
@@ -166,6 +151,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     public void Delete(ServiceTask task)
     {
+        Invariant.Require(_tasks[task.Key].Status.State.IsTerminal(), "a node would stop a task that is deleted");
         _tasks.Remove(task.Key);
         Touch(task.Key);
     }
@@ -199,7 +185,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         var isFree = restart is null && WaitsFor is null && !IsOrdered
             && !(State.Revision(service, revision) is { Spec: var spec } && (Exclusiveness.IsOnePerSlot(spec)
                 || WritableMounts.NeedSingleWriter(spec.Template, null)));
-        Put(task with { Desired = isFree ? task.Goal : TaskState.Ready });
+        Put(isFree ? StopPermit.Started(task) : StopPermit.Held(task));
     }
 
     /// <summary>Asks to look again at this moment.</summary>
@@ -224,6 +210,24 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
                 ? Change.Update(task with { Meta = task.Meta.Touched(Now) })
                 : Change.Create(task));
         return new Decision(changes.ToImmutable(), _wakeAt);
+    }
+
+    private StopPermit? PermitFor(ServiceTask[] tasks, StopCause cause, AvailabilityGate? gate = null)
+    {
+        if (!StopRules.Of(cause).MayWait)
+            return StopPermit.Unconditional(State, cause, Now);
+        gate ??= _gate ??= NewGate();
+        var permit = StopPermit.Request(gate, tasks, cause, out _);
+        if (permit is null && (gate.NeedsPolling || Array.Exists(tasks, task => State.SharersOf(task.Id).Count > 0)))
+            WakeAt(Now + BudgetPoll);
+        return permit;
+    }
+
+    /// <summary>An unchanged task is not written.</summary>
+    private void Replace(ServiceTask task)
+    {
+        if (!ReferenceEquals(task, _tasks[task.Key]))
+            Put(task);
     }
 
     private void Put(ServiceTask task)

@@ -26,7 +26,14 @@ internal sealed class UpdateProgress
     private readonly UpdateStatus? _status;
     private readonly UpToDate _upToDate;
     private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stopping;
-    private readonly bool _awaitsJob;
+
+    /// <summary>The update waits for a job or for a node, and tasks keep their templates meanwhile.</summary>
+    private readonly bool _isOnHold;
+
+    /// <summary>See <see cref="Coverage.ReasonToHoldUpdate"/>.</summary>
+    private readonly string? _missingNode;
+
+    private readonly Dictionary<TaskId, bool> _misplaced = [];
 
     /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
     private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
@@ -48,7 +55,6 @@ internal sealed class UpdateProgress
     {
         (_plan, _service, _status) = (plan, service, service.UpdateStatus);
         _upToDate = new UpToDate(plan.State, service);
-        _awaitsJob = UpdateGate.Holds(plan.State, service);
         _stopping = new(() => plan.State.TasksOf(service.Id).Values
             .Where(task => RollingUpdate.IsStopping(plan.State, task))
             .DistinctBy(task => task.Place).ToDictionary(task => task.Place));
@@ -57,6 +63,9 @@ internal sealed class UpdateProgress
             : null;
         var isBack = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
         Policy = (isBack ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        if (Policy.FailureAction != FailureAction.Continue)
+            _missingNode = Coverage.ReasonToHoldUpdate(plan.State, service);
+        _isOnHold = _missingNode is not null || UpdateGate.Holds(plan.State, service);
         if (_began is { } began && RolloutRetries.AppliesTo(service))
             _retries = new RolloutRetries(plan, service, began, Monitor);
         if (_retries is { IsRetrying: true })
@@ -69,19 +78,44 @@ internal sealed class UpdateProgress
 
     public UpdatePolicy Policy { get; }
 
+    /// <summary>The slots that may be replaced at a time.</summary>
+    public int Parallelism => Policy.Parallelism is 0 or > int.MaxValue ? int.MaxValue : (int)Policy.Parallelism;
+
     private TimeSpan Monitor => Policy.Monitor ?? Defaults.UpdateMonitor;
 
     /// <summary>
     /// It is wanted, but another task is to take its slot: of the newest template, or on another node.
     /// </summary>
-    public bool IsLeaving(ServiceTask task) =>
-        IsOutdated(task) || task is { Run: 0, Eviction.Gentle: true };
+    public bool IsLeaving(ServiceTask task) => CauseOf(task) is not null;
+
+    /// <returns>null unless the task <see cref="IsLeaving"/></returns>
+    public StopCause? CauseOf(ServiceTask task)
+    {
+        if (IsOutdated(task))
+            return StopCause.Update;
+        if (task is { Run: 0, Eviction.Drains: true })
+            return StopCause.Drain;
+        if (IsMisplaced(task))
+            return StopCause.Constraints;
+        return task is { Run: 0, Eviction.Gentle: true } ? StopCause.Rebalancing : null;
+    }
+
+    private bool IsMisplaced(ServiceTask task)
+    {
+        if (task is not { Run: 0, OnlyNode: null, Status.State: TaskState.Running }
+            || _plan.State.SpecOf(task).Template.Placement is not { Constraints.IsEmpty: false })
+            return false;
+        if (!_misplaced.TryGetValue(task.Id, out var isMisplaced))
+            _misplaced[task.Id] = isMisplaced = UnfitTasks.UnmetConstraint(_plan.State, task) is not null
+                && !UnfitTasks.StaysForBudget(_plan.State, task);
+        return isMisplaced;
+    }
 
     /// <summary>
     /// While an update is paused, what runs stays; so does what a job has begun, and what has no other node to go to.
     /// </summary>
     public bool IsOutdated(ServiceTask task) =>
-        task.Run == 0 && _status is not { IsPaused: true } && !_awaitsJob && !_upToDate.Is(task)
+        task.Run == 0 && _status is not { IsPaused: true } && !_isOnHold && !_upToDate.Is(task)
         && !IsHeld(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
 
     /// <summary>While a slot is retried, the remaining old tasks are restarted and moved as in a pause.</summary>
@@ -117,9 +151,6 @@ internal sealed class UpdateProgress
     public bool IsSingleWriter(ServiceTask task) =>
         WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
 
-    public StopPurpose PurposeOf(ServiceTask leaving) =>
-        IsOutdated(leaving) ? StopPurpose.Update : StopPurpose.Eviction;
-
     /// <summary>The two of a slot never run together.</summary>
     public bool StopsFirst(ServiceTask leaving) => Exclusiveness.IsOnePerSlot(_service.Spec)
         || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
@@ -131,7 +162,8 @@ internal sealed class UpdateProgress
     /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,
     /// to serve the other requests and to be compared with, even if the service is scaled up meanwhile.
     /// </summary>
-    public bool StaysBesideCanary(ServiceTask task) => task.Eviction is null && CanRunBesideCanary(task);
+    public bool StaysBesideCanary(ServiceTask task) =>
+        task.Eviction is null && CanRunBesideCanary(task) && !IsMisplaced(task);
 
     private bool CanRunBesideCanary(ServiceTask task) =>
         KeepsOldTasks && task.Revision != _service.TemplateRevision && !IsSingleWriter(task)
@@ -166,7 +198,7 @@ internal sealed class UpdateProgress
             _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision,
         _ when replaced is not null && WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Is(replaced)
             && !HasFailedNow(replaced) => IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision,
-        { From: { } before } when _awaitsJob || _slotsDuringRetry is not null => replaced?.Revision ?? before,
+        { From: { } before } when _isOnHold || _slotsDuringRetry is not null => replaced?.Revision ?? before,
         { State: UpdateState.Paused, From: { } before } when replaced is null || HasFailedNow(replaced) => before,
         { State: UpdateState.Updating, Canary: > 0, From: { } before } when replaced is null => before,
         { State: UpdateState.Updating, Canary: > 0 } when replaced is not null => replaced.Revision,
@@ -175,7 +207,7 @@ internal sealed class UpdateProgress
     };
 
     /// <summary>A crash or a backup does not delete a pod, unlike an eviction or the loss of its node.</summary>
-    private bool IsRestartOfPod(ServiceTask task) => VolumeHolds.HasStopped(_plan.State, task)
+    private static bool IsRestartOfPod(ServiceTask task) => VolumeHolds.HasStopped(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
     /// <summary>Of the task that takes the place of one that is leaving.</summary>
@@ -242,18 +274,34 @@ internal sealed class UpdateProgress
     {
         if (_began is null || Policy.FailureAction == FailureAction.Continue)
             return [];
-        var failed = Failed();
-        if (failed.Length == 0 || failed.Length <= Policy.MaxFailureRatio * _status!.Slots)
+        if (FailureReason() is not { } why)
             return [];
-        var culprit = LastOf(failed);
-        var why = $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}";
-        if (_status.State == UpdateState.RollbackStarted)
+        if (_status!.State == UpdateState.RollbackStarted)
             return [Becomes(_status.WithMessage($"rollback paused {why}") with { State = UpdateState.RollbackPaused })];
         if (Policy.FailureAction == FailureAction.Rollback
             && Revisions.Back(_plan.State, _service, $"update rolled back {why}", _plan.Now) is { IsEmpty: false } back)
             return back;
         var paused = _status.WithMessage($"update paused {why}");
         return [Becomes(paused with { State = UpdateState.Paused, HasFailed = true })];
+    }
+
+    /// <returns>null unless the update has failed</returns>
+    private string? FailureReason()
+    {
+        if (_missingNode is not null && !IsAhead(_began!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
+            return $"because {_missingNode}";
+        var failed = Failed();
+        if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status!.Slots)
+        {
+            var culprit = LastOf(failed);
+            return $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}";
+        }
+        if (_status!.State == UpdateState.Updating && Policy.Parallelism > 0
+            && MemberOutages.BrokenByUpdate(_plan.State, _service, _began!.Value) is { } member
+            && _plan.Wanted.Any(task => task.Status.Serves && !_upToDate.Is(task)))
+            return $"due to failure of the update of {member.Spec.Name}, which has the same image. If the services "
+                + "must be updated together, set their update parallelism to 0";
+        return null;
     }
 
     /// <summary>One task for each slot in which a new one has failed.</summary>
@@ -293,7 +341,9 @@ internal sealed class UpdateProgress
             return null;
         if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
             return null;
-        if (_retries is { IsRetrying: true })
+        if (_retries is { IsRetrying: true } || _missingNode is not null)
+            return null;
+        if (_status.Canary == 0 && _plan.Wanted.Any(IsExcludedByUpdate))
             return null;
         var isUnverified = _plan.State.AwaitsVerification(_service);
         if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
@@ -337,6 +387,10 @@ internal sealed class UpdateProgress
             ? done
             : $"{done}, but {failed.Length} of its tasks failed, the last one{Reason(LastOf(failed))}");
     }
+
+    private bool IsExcludedByUpdate(ServiceTask task) =>
+        Coverage.ReasonAgainstRunning(_plan.State, task, _service.Spec) is not null
+        && PlacementFit.Allows(_plan.State.Node(task.OnlyNode!.Value)!, _plan.State.SpecOf(task));
 
     /// <summary>Made by this update, or since it began.</summary>
     private bool IsNew(ServiceTask task) => _began is { } began && task.Meta.CreatedAt >= began;

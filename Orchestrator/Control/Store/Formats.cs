@@ -176,6 +176,7 @@ public static class Formats
     {
         { Status: { StoredDetails: not null } or { StoredTrial: not TrialHolder.None } } => Version05,
         { Status.HasUnappliedUploads: true } => Version05,
+        { Eviction.StoredCause: not StopCause.Unknown } => Version05,
         { StartsAfter: not null } or { IsIsolated: true } => DataSafety,
         { Status.IsPrimary: true } or { PromotionIndex: > 0 } => DataSafety,
         { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
@@ -26,9 +27,10 @@ internal static class DumpLoads
         // Two loads that end at once must not leave their task to each other.
         foreach (var other in others)
             yield return Change.Require(other);
+        var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
         foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
             yield return Change.Update(LacksHostPorts(state, task)
-                ? task.Evicted(new Eviction { Reason = $"volume {loaded.PlainName} is restored", At = now })
+                ? permit.Evict(task, $"volume {loaded.PlainName} is restored")
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
     }
 
@@ -100,6 +102,7 @@ internal static class DumpLoads
 
     private static IEnumerable<Change> Evictions(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies
         .SelectMany(copy => IsolatedUsersOf(state, copy), (copy, task) =>
-            task.Evicted(new Eviction { Reason = $"the restore of volume {copy.PlainName} failed", At = now }))
+            StopPermit.Unconditional(state, StopCause.OutdatedCopy, now)
+                .Evict(task, $"the restore of volume {copy.PlainName} failed"))
         .DistinctBy(task => task.Id).Select(Change.Update);
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
@@ -51,14 +52,14 @@ public sealed class SuspensionController : IController
         var copies = Suspensions.CopiesOf(state, task);
         // The container mounts a copy that was replaced, or the agent was downgraded.
         if (copies.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
-            return task.Evicted(new Eviction { Reason = suspension.Reason, At = now });
+            return StopPermit.Unconditional(state, StopCause.VolumeSwitch, now).Evict(task, suspension.Reason);
         var holds = copies.Select(copy => copy.Hold).OfType<VolumeHold>().Where(hold => hold.StopsTasks).ToArray();
         if (holds.Length > 0)
             return Renewed(task, holds.Min(hold => hold.MaxDowntime), now);
         // Until the node responds, the status says that the task is ready, although it may be stopping.
         if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
             return null;
-        return task with { Meta = task.Meta.Touched(now), Suspension = null };
+        return StopPermit.Resumed(task, now);
     }
 
     private static ServiceTask? Renewed(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
@@ -69,6 +70,6 @@ public sealed class SuspensionController : IController
             return null;
         if (maxDowntime < limit)
             limit = maxDowntime.Value;
-        return limit > suspension.Limit ? task with { Suspension = suspension with { Limit = limit } } : null;
+        return limit > suspension.Limit ? StopPermit.ExtendSuspension(task, limit) : null;
     }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
@@ -13,17 +14,17 @@ internal static class Suspensions
 
     /// <summary>Suspends the users of the copies. Evicts those that have not started or have an older agent.</summary>
     public static ImmutableArray<Change> StopUsers(
-        StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, DateTimeOffset now)
+        StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, StopPermit permit, DateTimeOffset now)
     {
         var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
         foreach (var copy in copies.Select(copy => copy with { Hold = hold }))
             foreach (var user in WantedUsersOf(state, copy))
             {
                 if (!CanSuspend(state, user))
-                    stopped.TryAdd(user.Key, Evicted(user, copy, now));
+                    stopped.TryAdd(user.Key, permit.Evict(user, VolumeHolds.TextOf(copy)!));
                 else
                     foreach (var task in WithSharers(state, user))
-                        stopped[task.Key] = Suspended(stopped.GetValueOrDefault(task.Key, task), copy, now);
+                        stopped[task.Key] = Suspended(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
             }
         return [.. stopped.Values.Select(Change.Update)];
     }
@@ -34,12 +35,16 @@ internal static class Suspensions
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EndUsers(
-        StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now) =>
-    [
-        .. copies.Where(copy => copy.Hold is { StopsTasks: true })
-            .SelectMany(copy => WantedUsersOf(state, copy).Where(IsStaying).Select(task => Evicted(task, copy, now)))
-            .DistinctBy(task => task.Id).Select(Change.Update),
-    ];
+        StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
+    {
+        var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
+        var evicted =
+            from copy in copies
+            where copy.Hold is { StopsTasks: true }
+            from task in WantedUsersOf(state, copy).Where(IsStaying)
+            select permit.Evict(task, VolumeHolds.TextOf(copy)!);
+        return [.. evicted.DistinctBy(task => task.Id).Select(Change.Update)];
+    }
 
     /// <summary>The node has reported that none of the suspended task's containers runs.</summary>
     public static bool IsStopped(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Stopped;
@@ -78,7 +83,7 @@ internal static class Suspensions
     private static bool HasStarted(ServiceTask task) => task.Status
         is { State: TaskState.Running } or { Container.Pid: > 0 } or { Restarts: > 0 } or { Suspension: not null };
 
-    private static ServiceTask Suspended(ServiceTask task, Volume copy, DateTimeOffset now)
+    private static ServiceTask Suspended(ServiceTask task, Volume copy, StopPermit permit, DateTimeOffset now)
     {
         var suspension = task.Suspension;
         if (suspension is null || HasResumed(task))
@@ -89,13 +94,6 @@ internal static class Suspensions
                 At = now,
                 Limit = copy.Hold!.MaxDowntime < Lease ? copy.Hold.MaxDowntime.Value : Lease,
             };
-        return task with
-        {
-            Meta = task.Meta.Touched(now),
-            Suspension = suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] },
-        };
+        return permit.Suspend(task, suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] });
     }
-
-    private static ServiceTask Evicted(ServiceTask task, Volume copy, DateTimeOffset now) =>
-        task.Evicted(new Eviction { Reason = VolumeHolds.TextOf(copy)!, At = now });
 }

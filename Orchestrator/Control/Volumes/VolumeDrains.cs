@@ -19,7 +19,7 @@ internal static class VolumeDrains
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (Keeps(state, node, task)
             || (node.Spec.Availability != Availability.Drain && task.Restart is { } restart
                 && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
-                && VolumeHolds.HasStopped(state, old)));
+                && VolumeHolds.HasStopped(old)));
 
     /// <summary>A service with <c>--volume-failover</c> keeps a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>

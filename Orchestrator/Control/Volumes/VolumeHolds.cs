@@ -59,22 +59,23 @@ internal static class VolumeHolds
     /// count as a failure. Check <see cref="TextOf"/> and <see cref="JobUsing"/> first.
     /// </summary>
     public static HoldStop Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
-        StopPurpose purpose, DateTimeOffset now)
+        StopCause cause, DateTimeOffset now)
     {
-        var gate = new AvailabilityGate(state);
-        if (gate.Admit([.. copies.SelectMany(copy => UsersOf(state, copy))], purpose) is { } reason)
+        var gate = new AvailabilityGate(state, now);
+        ServiceTask[] users = [.. copies.SelectMany(copy => UsersOf(state, copy))];
+        if (StopPermit.Request(gate, users, cause, out var reason) is not { } permit)
             return new([], reason);
         var stopping = hold with { StopsTasks = true };
         foreach (var copy in copies)
             draft.Put(copy with { Hold = stopping });
-        return new([.. gate.Conditions(), .. Suspensions.StopUsers(state, copies, stopping, now)], null);
+        return new([.. gate.Conditions(), .. Suspensions.StopUsers(state, copies, stopping, permit, now)], null);
     }
 
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
-    public static bool Interrupts(StateSnapshot state, ServiceTask task) => HasStopped(state, task)
+    public static bool Interrupts(StateSnapshot state, ServiceTask task) => HasStopped(task)
         || task is { Suspension: not null } or { Status: { Suspension: not null, Serves: false } }
         || (task is { Status.State: < TaskState.Running, Restart: { } restart }
-            && state.Task(restart.Replaces) is { } old && HasStopped(state, old));
+            && state.Task(restart.Replaces) is { } old && HasStopped(old));
 
     /// <summary>The copy's node is ready, and has reported every user of the copy as ended or suspended.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
@@ -82,9 +83,8 @@ internal static class VolumeHolds
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
 
     /// <summary>The task was evicted by a hold.</summary>
-    public static bool HasStopped(StateSnapshot state, ServiceTask task) => task.Eviction is { } eviction
-        && VolumeMounts.Of(state, task).Any(mount =>
-            eviction.Reason.StartsWith($"volume {EngineNames.Plain(mount.Name)} is ", StringComparison.Ordinal));
+    public static bool HasStopped(ServiceTask task) =>
+        task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeSwitch;
 
     /// <summary>
     /// For a state that is restored from the past: a copy that was incomplete then may have the current data now.

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
@@ -104,9 +105,9 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     private void Evict(IEnumerable<ServiceTask> tasks, Volume copy)
     {
-        var eviction = new Eviction { Reason = $"volume {copy.PlainName} has a newer copy", At = now };
+        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
         foreach (var task in tasks.Where(task => task.Desired <= TaskState.Complete))
-            _evictions.TryAdd(task.Key, Change.Update(task.Evicted(eviction)));
+            _evictions.TryAdd(task.Key, Change.Update(permit.Evict(task, $"volume {copy.PlainName} has a newer copy")));
     }
 
     private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;

@@ -25,18 +25,19 @@ internal static class NodeClient
     /// Replaces the node's spec. Fails if the spec has changed since <paramref name="node"/> was read. The agent's
     /// reports also change the node's version, so such a conflict is retried.
     /// </summary>
-    public static async Task UpdateNodeAsync(
+    /// <returns>warnings</returns>
+    public static async Task<IReadOnlyList<string>> UpdateNodeAsync(
         this ApiClient api, NodeDto node, NodeSpecDto spec, bool force, CancellationToken ct)
     {
         for (var attempt = 1; ; attempt++)
             try
             {
-                await api.PostAsync(
+                var response = await api.PostOptionalAsync(
                     ApiQuery.With(
                         ApiQuery.Path("nodes", node.Id, "/update"), ApiQuery.Version(node.Version.Index),
                         ("force", force ? "1" : null)),
-                    ApiBody.Of(spec, WireJson.Default.NodeSpecDto), ct);
-                return;
+                    ApiBody.Of(spec, WireJson.Default.NodeSpecDto), WireJson.Default.ServiceUpdateResponseDto, ct);
+                return response?.Warnings ?? [];
             }
             catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)
             {

@@ -1,3 +1,4 @@
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Syntax;
 
@@ -48,7 +49,7 @@ internal static class NodeUpdate
         ApplyLabels(run, spec);
         if (availability == Drain)
             return await NodeDrain.ApplyAsync(run, node, spec, deadline, run.IsOn("--wait"), ct);
-        await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
+        ServiceUpdateCalls.Warn(run, await run.Api.UpdateNodeAsync(node, spec, force: false, ct));
         run.Out.WriteLine(run.Arguments[0]);
         return ExitCode.Ok;
     }

@@ -65,13 +65,13 @@ internal static class ServiceClient
 
     public static Task<ServiceUpdateResponseDto?> AbortUpdateAsync(
         this ApiClient api, ServiceDto service, CancellationToken ct) =>
-        api.PostOptionalAsync(ActionPath(service, "/abort"), WireJson.Default.ServiceUpdateResponseDto, ct);
+        api.PostOptionalAsync(ActionPath(service, "/abort"), body: null, WireJson.Default.ServiceUpdateResponseDto, ct);
 
     public static Task<ServiceUpdateResponseDto?> RollBackServiceAsync(
         this ApiClient api, ServiceDto service, ulong revision, CancellationToken ct) =>
         api.PostOptionalAsync(
             ApiQuery.With(ActionPath(service, "/rollback"), ("to", Invariantly.Text(revision))),
-            WireJson.Default.ServiceUpdateResponseDto, ct);
+            body: null, WireJson.Default.ServiceUpdateResponseDto, ct);
 
     public static Task RemoveServiceAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path("services", name), ct);

@@ -17,9 +17,9 @@ internal sealed class NodeOccupants(StateSnapshot state)
     }
 
     /// <summary>They are told to go: what they hold is free soon.</summary>
-    public void MarkLeaving(Node node, ImmutableArray<Occupant> leaving, Eviction eviction) =>
+    public void MarkLeaving(Node node, ImmutableArray<Occupant> leaving, Func<ServiceTask, ServiceTask> evict) =>
         _byNode[node.Key] = [.. Of(node).Select(occupant => leaving.Contains(occupant)
-            ? occupant with { Holder = occupant.Holder.Evicted(eviction) }
+            ? occupant with { Holder = evict(occupant.Holder) }
             : occupant)];
 
     private ImmutableArray<Occupant> Read(Node node)

@@ -1,15 +1,11 @@
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>Tasks that have to go so that another one has room on their node.</summary>
-public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims)
-{
-    /// <summary>Their mark.</summary>
-    public required Eviction Eviction { get; init; }
-}
+/// <param name="Victims">with their evictions</param>
+public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
 /// <summary>
 /// Makes room for waiting tasks that may push others out: on the node where the fewest have to go, of these where they
@@ -26,7 +22,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private readonly Dictionary<ServiceId, List<Candidate>> _claimed = [];
     private int _claims;
 
-    private AvailabilityGate Gate => field ??= new(state);
+    private AvailabilityGate Gate => field ??= new(state, now);
 
     public IReadOnlyList<Preempted> Made => _made;
 
@@ -122,7 +118,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         Occupant[] lower = [.. occupants.Where(occupant => !occupant.IsLeaving && occupant.Level < who.Priority.Level
             && occupant.Spec.Namespace == who.Group.Request.Spec.Namespace
             && !who.Needed.Contains(occupant.Holder.ServiceId)
-            && VolumeHolds.RestoredBy(state, occupant.Holder) is null
+            && Gate.ReasonToWait([occupant.Holder], StopCause.Preemption) is null
             && !_kept.Contains((candidate, occupant.Holder.ServiceId)))];
         if (lower.Length == 0)
             return null;
@@ -137,10 +133,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             : null;
     }
 
-    /// <summary>As in Kubernetes, a priority overrides a budget only if there are no other victims.</summary>
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
-        victims.Any(victim => AvailabilityGate.HasBudget(state, victim.Holder))
-        && Gate.ReasonToWait([.. victims.Select(victim => victim.Holder)], StopPurpose.Eviction) is not null;
+        Gate.ExceedsBudget([.. victims.Select(victim => victim.Holder)], StopCause.Preemption);
 
     /// <summary>The filters look at the candidate: it is shown to them as it would be.</summary>
     public static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)
@@ -159,13 +153,11 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
         {
-            var eviction = new Eviction { Reason = reason, At = now, For = task.Id };
-            _made.Add(new Preempted(task, node, [.. plan.Victims.Select(victim => victim.Holder)])
-            {
-                Eviction = eviction,
-            });
-            _occupants.MarkLeaving(node, plan.Victims, eviction);
-            Gate.CountAsStopped(plan.Victims.Select(victim => victim.Holder));
+            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Holder)];
+            if (StopPermit.Request(Gate, victims, StopCause.Preemption, out _) is not { } permit)
+                return;
+            _made.Add(new Preempted(task, node, [.. victims.Select(victim => permit.Evict(victim, reason, task.Id))]));
+            _occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
         }
         // Until it is there nobody of lower priority gets that room.
         Claim(who, plan.Candidate, plan.Left);

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
@@ -58,8 +59,8 @@ public static class Rebalancer
     public static IEnumerable<Change> Begin(IEnumerable<TaskMove> moves, DateTimeOffset now) => moves
         .GroupBy(move => move.Service.Key, StringComparer.Ordinal)
         .SelectMany(moved => moved
-            .Select(move => Change.Update(move.Task.Evicted(
-                new Eviction { Reason = $"rebalanced: {move.Why}", At = now, Gentle = true })))
+            .Select(move => Change.Update(
+                StopPermit.RequestMove(move.Task, isDrain: false, $"rebalanced: {move.Why}", now)))
             .Prepend(Change.Require(moved.First().Service)));
 
     public static RebalancePlan Plan(

@@ -103,7 +103,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             return Wait(idle, reason);
         if (Obstacle() is { } obstacle)
             return Fail(obstacle);
-        var stop = VolumeHolds.Stop(state, _draft, Sources, MoveRecords.HoldOf(move), StopPurpose.VolumeCopy, now);
+        var stop = VolumeHolds.Stop(state, _draft, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
         if (stop.Waiting is { } limit)
             return Wait(idle, limit);
         var stopping = In(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };

@@ -5,9 +5,6 @@ namespace Orchestrator.Core.Model;
 /// <summary>How memory pressure and its evictions appear in the stored state.</summary>
 public static class MemoryPressure
 {
-    /// <summary>The start of the <see cref="Eviction.Reason"/>, which identifies these evictions.</summary>
-    public const string EvictionPrefix = "evicted under memory pressure";
-
     /// <returns>the reason, or null without pressure</returns>
     public static string? Of(Node node) => node.Description.EngineLabels.GetValueOrDefault(LabelNames.MemoryPressure);
 
@@ -23,8 +20,7 @@ public static class MemoryPressure
     public static bool EvictsTasks(ClusterSpec? cluster) =>
         cluster?.Labels.GetValueOrDefault(LabelNames.MemoryEviction) == "true";
 
-    public static bool HasEvicted(ServiceTask? task) =>
-        task?.Eviction?.Reason.StartsWith(EvictionPrefix, StringComparison.Ordinal) == true;
+    public static bool HasEvicted(ServiceTask? task) => task?.Eviction?.Cause == StopCause.MemoryPressure;
 
     /// <returns>null if the labels are valid</returns>
     public static string? ProblemOf(ClusterSpec cluster) =>

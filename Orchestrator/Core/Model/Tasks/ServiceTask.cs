@@ -10,6 +10,9 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record ServiceTask : IStoreObject
 {
+    /// <summary>The compiler's error for code that would stop a task without a cause.</summary>
+    private const string UsePermit = "Only StopPermit stops, evicts or suspends a task";
+
     // Packed: a manager holds up to a million tasks, and copies one at each change.
     private readonly string? _nodeId;
     private readonly string? _startsAfter;
@@ -32,7 +35,12 @@ public sealed record ServiceTask : IStoreObject
     [Key(5)] public NodeId? NodeId { get => NodeOf(_nodeId); init => _nodeId = value?.Value; }
 
     /// <summary>What managers want; written by managers only.</summary>
-    [Key(6)] public TaskState Desired { get; init; } = TaskState.Running;
+    [Key(6)] public TaskState Desired
+    {
+        get;
+        [Obsolete(UsePermit, DiagnosticId = "STOP001")]
+        init;
+    } = TaskState.Running;
 
     /// <summary>What is the case; from <see cref="TaskState.Accepted"/> on written for the node's agent.</summary>
     [Key(7)] public TaskStatus Status { get; init; } = new();
@@ -53,6 +61,7 @@ public sealed record ServiceTask : IStoreObject
     [Key(10)] public Eviction? Eviction
     {
         get => _rare.Eviction;
+        [Obsolete(UsePermit, DiagnosticId = "STOP001")]
         init => _rare = value == Eviction ? _rare : _rare with { Eviction = value };
     }
 
@@ -96,6 +105,7 @@ public sealed record ServiceTask : IStoreObject
     [Key(17)] public Suspension? Suspension
     {
         get => _rare.Suspension;
+        [Obsolete(UsePermit, DiagnosticId = "STOP001")]
         init => _rare = value == Suspension ? _rare : _rare with { Suspension = value };
     }
 
@@ -137,10 +147,6 @@ public sealed record ServiceTask : IStoreObject
     public bool IsReleased => Desired > TaskState.Ready || StartsAfter is not null;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
-
-    /// <summary>From the eviction's moment on it has to leave its node.</summary>
-    public ServiceTask Evicted(Eviction eviction) =>
-        this with { Meta = Meta.Touched(eviction.At), Eviction = eviction };
 
     private static NodeId? NodeOf(string? id) => id is null ? null : new NodeId(id);
 
@@ -203,6 +209,11 @@ public sealed record Eviction
 
     /// <summary>Its node is drained: where that ends before the task has moved, it stays.</summary>
     [Key(4)] public bool Drains { get; init; }
+
+    /// <summary>Unknown if <see cref="Gentle"/>, and until all managers run version 0.5.</summary>
+    [Key(5)] public StopCause StoredCause { get; init; }
+
+    public StopCause Cause => StoredCause == StopCause.Unknown ? ReleasedTexts.CauseOf(this) : StoredCause;
 
     public bool IsRebalancing => Gentle && !Drains;
 }

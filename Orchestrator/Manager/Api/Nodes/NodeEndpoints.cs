@@ -47,8 +47,15 @@ internal sealed class NodeEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var target = new NodeVersion(http.RouteText("id"), http.ObjectVersion("node"));
         var spec = NodeMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.NodeSpecDto));
+        var before = manager.State;
         await NodeWrites.UpdateAsync(manager, target, spec, http.Flag("force"), http.RequestAborted);
-        await Respond.EmptyAsync(http);
+        var running = before.TasksOn(Lookups.Node(before, http.RouteText("id")).Id).Values
+            .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running });
+        if (StrandedTasks.WarningsFor(manager.State, running) is { Count: > 0 } warnings)
+            await Respond.JsonAsync(
+                http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
+        else
+            await Respond.EmptyAsync(http);
     }
 
     private async Task RemoveAsync(HttpContext http)

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
@@ -63,8 +64,12 @@ internal sealed class TaskEndpoints(ApiContext context)
                 throw ApiException.Conflict($"task {state.NameOf(task)} has ended, and is not restarted");
             if (task.Desired > TaskState.Complete)
                 return [];
-            var eviction = new Eviction { Reason = "deleted by a user", At = manager.Time.GetUtcNow() };
-            return [Change.Update(task.Evicted(eviction))];
+            var gate = new AvailabilityGate(state, manager.Time.GetUtcNow());
+            var permit = StopPermit.Request(gate, [task], StopCause.Deletion, out var waiting)
+                ?? throw ApiException.Conflict(
+                    $"{waiting}, and stopping task {state.NameOf(task)} could leave partial data: wait, or cancel the "
+                    + "restore with swarmnet volume backup --cancel", ErrorCodes.InUse);
+            return [Change.Update(permit.Evict(task, "deleted by a user"))];
         }, http.RequestAborted);
         await Respond.EmptyAsync(http);
     }

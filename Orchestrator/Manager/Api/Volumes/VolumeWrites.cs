@@ -125,7 +125,8 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <summary>Tasks that were placed for these copies must not continue, even if their node returns.</summary>
     private IEnumerable<Change> Evictions(Volume[] copies) => copies.SelectMany(_view.UsersOf)
         .Where(task => task.Status.State.HoldsResources())
-        .Select(task => Change.Update(task.Evicted(new Eviction { Reason = $"volume {_shown} was reset", At = now })));
+        .Select(task => Change.Update(
+            StopPermit.Unconditional(state, StopCause.OutdatedCopy, now).Evict(task, $"volume {_shown} was reset")));
 
     public static void RequireNoHold(IEnumerable<Volume> copies)
     {

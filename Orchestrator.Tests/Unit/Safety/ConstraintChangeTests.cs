@@ -1,0 +1,140 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Api.Tasks;
+using Orchestrator.Tests.Unit.Volumes;
+
+namespace Orchestrator.Tests.Unit.Safety;
+
+/// <summary>A service needs the label <c>web</c>, and either the nodes' labels or its constraints change.</summary>
+public sealed class ConstraintChangeTests
+{
+    private VolumeCluster _cluster = null!;
+
+    private ControlPlane Plane => _cluster.Plane;
+
+    [SetUp]
+    public void Begin() => _cluster = new(Formats.Version05);
+
+    [Test]
+    public void A_removed_label_moves_the_replicas_within_their_limits([Values(null, 0, 1)] int? budget, [Values] UpdateOrder order)
+    {
+        Label("web", "a");
+        var web = Create(ModeKind.Replicated, budget, new() { Order = order });
+        Label("web", "b");
+        Assert.That(FewestReady(web), Is.EqualTo(order == UpdateOrder.StartFirst ? 3 : 2));
+        Assert.That(_cluster.NodesOf(web), Is.EqualTo("bbb"));
+    }
+
+    [Test]
+    public void A_restored_label_ends_the_move()
+    {
+        Label("web", "a");
+        var web = Create(ModeKind.Replicated, budget: 1);
+        var before = Plane.Running(web).Select(task => task.Id).ToArray();
+        Label("web", "b");
+        Plane.Settle();
+        Label("web", "a");
+        _cluster.Run();
+        Assert.That(Plane.Wanted(web).Select(task => task.Id), Is.EqualTo(before));
+    }
+
+    [TestCase(ModeKind.Replicated, 1, "aaa", "keep running")]
+    [TestCase(ModeKind.Replicated, null, "", "stop")]
+    [TestCase(ModeKind.Global, 1, "a", "keep running")]
+    [TestCase(ModeKind.Global, null, "", "stop")]
+    public void Without_another_node_only_a_budget_keeps_the_tasks(ModeKind mode, int? budget, string nodes, string warning)
+    {
+        Label("web", "a");
+        var web = Create(mode, budget);
+        Label("web");
+        Assert.That(StrandedTasks.WarningsFor(Plane.State, Plane.Running(web)).Single(), Does.Contain($"service web, so they {warning}"));
+        _cluster.Run();
+        Assert.That(_cluster.NodesOf(web), Is.EqualTo(nodes));
+        Assert.That(Plane.State.TasksOf(web).Values.Where(task => task.NodeId is not null).Select(new TaskMapper(Plane.State).Problem),
+            Is.All.Contain("node.labels.web==yes"));
+    }
+
+    [Test]
+    public void A_global_task_leaves_a_node_without_the_label_once_the_others_are_ready()
+    {
+        Label("web", "a", "b", "c");
+        var web = Create(ModeKind.Global, budget: 1);
+        SetError(TaskOn(web, "b"), "not ready");
+        Label("web", "b", "c");
+        _cluster.Run();
+        Assert.That(TaskOn(web, "a").Desired, Is.EqualTo(TaskState.Running));
+        SetError(TaskOn(web, "b"), "");
+        _cluster.Run();
+        Assert.That(_cluster.NodesOf(web).Order(), Is.EqualTo("bc"));
+    }
+
+    [TestCase(FailureAction.Pause, UpdateState.Paused, 3)]
+    [TestCase(FailureAction.Rollback, UpdateState.RollbackCompleted, 3)]
+    [TestCase(FailureAction.Continue, UpdateState.Completed, 0)]
+    public void A_mistyped_constraint_fails_the_update_of_a_global_service(FailureAction action, UpdateState outcome, int fewest)
+    {
+        Label("web", "a", "b", "c");
+        var web = Create(ModeKind.Global, budget: null, new() { FailureAction = action });
+        Plane.UpdateService(web, spec => Requiring(spec, "typo"));
+        Assert.That(UpdateGate.StatusOf(Plane.State, Plane.State.Service(web)!)!.Message, Does.Contain("node.labels.typo==yes"));
+        Assert.That(FewestReady(web, rounds: 220), Is.EqualTo(fewest));
+        Assert.That(Plane.State.Service(web)!.UpdateStatus!.State, Is.EqualTo(outcome));
+    }
+
+    [Test]
+    public void A_global_service_stops_on_the_old_nodes_one_by_one_after_it_serves_on_the_new_ones()
+    {
+        Label("web", "a", "b");
+        Label("new", "c");
+        var web = Create(ModeKind.Global, budget: null);
+        Plane.UpdateService(web, spec => Requiring(spec, "new"));
+        Plane.Settle();
+        Assert.That(Plane.Running(web), Has.Length.EqualTo(2));
+        var counts = Enumerable.Range(0, 10).Select(_ => ReadyAfterRound(web)).Distinct();
+        Assert.That(counts, Is.EqualTo([3, 2, 1]));
+        Assert.That((_cluster.NodesOf(web), Plane.State.Service(web)!.UpdateStatus!.State), Is.EqualTo(("c", UpdateState.Completed)));
+    }
+
+    private static ServiceSpec Requiring(ServiceSpec spec, string label) =>
+        spec with { Template = spec.Template with { Placement = new() { Constraints = [$"node.labels.{label}==yes"] } } };
+
+    private ServiceId Create(ModeKind mode, int? budget, UpdatePolicy? update = null)
+    {
+        var id = Plane.AddService("web", 3, spec => Requiring(spec, "web") with
+        {
+            Mode = mode == ModeKind.Global ? new() { Kind = mode } : spec.Mode,
+            Update = update,
+            Labels = budget is null ? spec.Labels : spec.Labels.Add(ServiceOptions.MaxUnavailable.Label, $"{budget}"),
+        });
+        _cluster.Run();
+        return id;
+    }
+
+    /// <summary>Exactly these nodes have the label afterwards.</summary>
+    private void Label(string label, params string[] nodes)
+    {
+        foreach (var name in (string[])["a", "b", "c"])
+            Plane.ChangeNode(name, node => node with
+            {
+                Spec = node.Spec with { Labels = nodes.Contains(name) ? node.Spec.Labels.SetItem(label, "yes") : node.Spec.Labels.Remove(label) },
+            });
+    }
+
+    private ServiceTask TaskOn(ServiceId id, string node) => Plane.State.TasksOf(id).Values.Single(task => task.NodeId?.Value == node);
+
+    private void SetError(ServiceTask task, string error) => Plane.Apply(Change.Update(task with { Status = task.Status with { Error = error } }));
+
+    private int FewestReady(ServiceId id, int rounds = 40) => Enumerable.Range(0, rounds).Min(_ =>
+    {
+        Plane.Settle();
+        return Math.Min(Plane.Running(id).Length, ReadyAfterRound(id));
+    });
+
+    private int ReadyAfterRound(ServiceId id)
+    {
+        _cluster.Run(rounds: 1);
+        return Plane.Running(id).Length;
+    }
+}

@@ -1,0 +1,73 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>
+/// Decides which of the <see cref="MemberServices"/> a stop waits for. Every wait is limited, because the services may
+/// be unrelated. Pure.
+/// </summary>
+internal static class MemberOutages
+{
+    /// <summary>Since the last sign of a member's recovery, or since a drain began.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+
+    /// <summary>A member that has failed so often in a row is not about to be ready.</summary>
+    private const int CrashLoop = 3;
+
+    /// <param name="task">of another member, which is to stop</param>
+    /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
+    public static bool IsAwaited(
+        StateSnapshot state, Service member, ServiceTask task, Func<ServiceTask, bool> serves, DateTimeOffset now)
+    {
+        var tasks = state.TasksOf(member.Id).Values.ToArray();
+        var wanted = Array.FindAll(tasks, one => one.Desired <= TaskState.Complete);
+        var isUpdating = member.UpdateStatus is { IsUnderWay: true, From: { } from } && from != member.TemplateRevision
+            && !UpdateGate.Holds(state, member);
+        // Without a health check, only the update's monitor period shows that the new version works.
+        if (Array.Find(wanted, one => serves(one)) is { } ready)
+            return isUpdating && ready.Revision == member.TemplateRevision;
+        var worked = Array.FindAll(tasks, HasWorked);
+        if (worked.Length == 0 || Array.Exists(wanted, one => IsHopeless(state, one)))
+            return false;
+        var drain = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
+        if (drain is not null && worked.MaxBy(one => one.Meta.CreatedAt)!.NodeId == task.NodeId)
+            return false; // it returns only after the drain
+        // The update's deadline and the hold's operation limit these waits.
+        if (isUpdating || Array.Exists(wanted, one => one.Suspension is not null))
+            return true;
+        var latest = worked.Concat(wanted.Where(one => one.Status.State.HoldsResources()))
+            .Max(one => LastChangeOf(state, one));
+        return now < latest + Patience || now < drain + Patience;
+    }
+
+    /// <summary>The same change would probably break this service too, and with it the quorum.</summary>
+    /// <param name="since">when the service's own update began</param>
+    /// <returns>a member that worked until its update failed; null if there is none</returns>
+    public static Service? BrokenByUpdate(StateSnapshot state, Service service, DateTimeOffset since) =>
+        MemberServices.OthersOf(state, service).FirstOrDefault(member => member.Meta.UpdatedAt >= since
+            && HasFailedUpdate(member) && HasLostTask(state.TasksOf(member.Id).Values, since));
+
+    private static bool HasLostTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
+        !tasks.Any(task => task is { Desired: <= TaskState.Complete, Status.Serves: true })
+        && tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && HasWorked(task));
+
+    /// <summary>Only an automatic rollback leaves no previous revision.</summary>
+    private static bool HasFailedUpdate(Service member) => member
+        is { UpdateStatus: { State: UpdateState.Paused, HasFailed: true } }
+        or { UpdateStatus.State: UpdateState.RollbackStarted or UpdateState.RollbackPaused, PreviousRevision: null };
+
+    /// <summary>It was ready, and did not crash soon afterwards.</summary>
+    private static bool HasWorked(ServiceTask task) => task.RunningSince is { } since
+        && (task.Status.State is not (TaskState.Failed or TaskState.Complete)
+            || task.Meta.UpdatedAt - since >= Defaults.StableRun);
+
+    private static bool IsHopeless(StateSnapshot state, ServiceTask wanted) =>
+        wanted.Restart?.Failures >= CrashLoop || wanted.Status.Restarts >= CrashLoop || Restarts.IsLast(state, wanted);
+
+    private static DateTimeOffset LastChangeOf(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } id && state.Node(id) is { IsReady: false } node && node.Status.Since > task.Meta.UpdatedAt
+            ? node.Status.Since
+            : task.Meta.UpdatedAt;
+}

@@ -1,0 +1,44 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>
+/// Recognizes the members of a database cluster that a Compose file writes as separate services: one stack, one image,
+/// one replica and writable data of its own each. This is a guess, so it may only delay a stop or rank nodes. Pure.
+/// </summary>
+internal static class MemberServices
+{
+    /// <returns>the other members; empty if the service is none</returns>
+    public static ImmutableArray<Service> OthersOf(StateSnapshot state, Service service)
+    {
+        if (!IsCandidate(state, service))
+            return [];
+        var (stack, image) = (StackOf(service), RepositoryOf(service));
+        Service[] alike =
+        [
+            .. state.Unscoped.Services.Values.Where(other => other.Namespace == service.Namespace
+                && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image),
+        ];
+        var writers = alike.SelectMany(DataOf).ToLookup(source => source);
+        var members = Array.FindAll(alike, one => DataOf(one).Any(source => writers[source].Count() == 1));
+        return Array.Exists(members, one => one.Id == service.Id) ? [.. members.Where(one => one.Id != service.Id)] : [];
+    }
+
+    /// <summary>A disruption budget states the members itself.</summary>
+    public static bool IsCandidate(StateSnapshot state, Service service) =>
+        service.Spec is { Mode: { Kind: ModeKind.Replicated, Replicas: 1 } } spec && spec.Template.HasMounts()
+        && StackOf(service) is not null && DataOf(service).Any() && state.PolicyOf(service) is null
+        && !DisruptionBudget.Of(spec).Any();
+
+    private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
+
+    /// <summary>Without the tag, in which the members differ during an update.</summary>
+    private static string RepositoryOf(Service service) =>
+        ImageName.NamesOf(service.Spec.Template.Container.Image)[0];
+
+    private static IEnumerable<string> DataOf(Service service) => WritableMounts.Of(service.Spec.Template)
+        .Select(mount => mount.Source).Where(MountSources.MayHoldData).Distinct();
+}

@@ -1,0 +1,87 @@
+using Orchestrator.Control.Store;
+
+#pragma warning disable STOP001 // the only code that may set these properties of a task
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>
+/// The one way to stop, evict or suspend a task. A permit exists only if the <see cref="StopRules"/> of its cause allow
+/// the stop now. Pure: the methods return the changed task, which the caller proposes.
+/// </summary>
+internal sealed class StopPermit
+{
+    private readonly StopCause _storedCause;
+    private readonly DateTimeOffset _now;
+
+    private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
+        (_storedCause, _now) = (state.Level >= Formats.Version05 ? cause : StopCause.Unknown, now);
+
+    /// <summary>Counts the tasks as stopped. Propose <see cref="AvailabilityGate.Conditions"/> with the stops.
+    /// </summary>
+    /// <param name="waiting">why the tasks may not stop now; null with a permit</param>
+    public static StopPermit? Request(
+        AvailabilityGate gate, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
+    {
+        waiting = gate.Admit(tasks, cause);
+        return waiting is null ? new(gate.State, cause, gate.Now) : null;
+    }
+
+    /// <summary>For a cause that waits for nothing.</summary>
+    public static StopPermit Unconditional(StateSnapshot state, StopCause cause, DateTimeOffset now)
+    {
+        Invariant.Require(!StopRules.Of(cause).MayWait, $"a stop for {cause} passes the availability gate");
+        return new(state, cause, now);
+    }
+
+    /// <param name="desired">Shutdown, or Remove to delete the task afterwards</param>
+    public ServiceTask Stop(ServiceTask task, TaskState desired) =>
+        task.Desired < desired ? task with { Desired = desired, Meta = task.Meta.Touched(_now) } : task;
+
+    /// <summary>The service's reconciliation then stops and replaces the task.</summary>
+    /// <param name="reason">for people</param>
+    /// <param name="preemptor">the waiting task that needs its resources</param>
+    public ServiceTask Evict(ServiceTask task, string reason, TaskId? preemptor = null) => task with
+    {
+        Meta = task.Meta.Touched(_now),
+        Eviction = new Eviction { Reason = reason, At = _now, For = preemptor, StoredCause = _storedCause },
+    };
+
+    public ServiceTask Suspend(ServiceTask task, Suspension suspension) =>
+        task with { Meta = task.Meta.Touched(_now), Suspension = suspension };
+
+    // The changes below stop no task that has not had a permit.
+
+    /// <summary>Marks the task for a move. The reconciliation requests the permit when the task has to stop.</summary>
+    public static ServiceTask RequestMove(ServiceTask task, bool isDrain, string reason, DateTimeOffset now) =>
+        task with
+        {
+            Meta = task.Meta.Touched(now),
+            Eviction = new Eviction { Reason = reason, At = now, Gentle = true, Drains = isDrain },
+        };
+
+    public static ServiceTask CancelMove(ServiceTask task) => task with { Eviction = null };
+
+    /// <summary>For a task that has ended, or that a permit has evicted.</summary>
+    public static ServiceTask Retire(ServiceTask task)
+    {
+        Invariant.Require(
+            task.Status.State.IsTerminal() || task.Eviction is { Gentle: false }, "a live task needs a permit to stop");
+        return task.Desired < TaskState.Shutdown ? task with { Desired = TaskState.Shutdown } : task;
+    }
+
+    /// <summary>A new task that its node prepares, but does not start yet.</summary>
+    public static ServiceTask Held(ServiceTask created)
+    {
+        Invariant.Require(created.Meta.Version == 0, "only a new task is held");
+        return created with { Desired = TaskState.Ready };
+    }
+
+    public static ServiceTask Started(ServiceTask task) =>
+        task.Desired < task.Goal ? task with { Desired = task.Goal } : task;
+
+    public static ServiceTask ExtendSuspension(ServiceTask task, TimeSpan limit) =>
+        task with { Suspension = task.Suspension! with { Limit = limit } };
+
+    public static ServiceTask Resumed(ServiceTask task, DateTimeOffset now) =>
+        task with { Meta = task.Meta.Touched(now), Suspension = null };
+}

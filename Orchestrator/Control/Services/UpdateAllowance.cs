@@ -1,0 +1,52 @@
+namespace Orchestrator.Control.Services;
+
+/// <summary>How many more slots of a <see cref="RollingUpdate"/> may get a successor now.</summary>
+/// <param name="Slots">the parallelism, less the slots that are under way; negative if these exceed it</param>
+/// <param name="Repairs">further slots for unready tasks, lent by the handovers that wait for their repair</param>
+/// <param name="Canaries">outdated slots, until the update is promoted</param>
+internal readonly record struct UpdateAllowance(long Slots, long Repairs, long Canaries)
+{
+    /// <summary>Changes nothing.</summary>
+    public static UpdateAllowance Of(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    {
+        // An ordered service scales down first, so that it misses only one member at a time.
+        if (plan.IsOrdered && Scaling.IsRemoving(plan))
+            return new(0, 0, progress.RoomForCanary);
+        var moves = slots.Where(slot => slot is { Cause: not StopCause.Update, Successor.Status.Serves: false });
+        var underWay = plan.Wanted.Where(progress.IsMoving).Concat(moves.Select(slot => slot.Old))
+            .Select(task => task.Place)
+            .Except(HeldResources.SurplusSlots(plan, progress, Array.ConvertAll(slots, slot => slot.Old))).Count();
+        var suspended = slots.Count(slot => slot.Phase == SlotPhase.Suspended);
+        return new(progress.Parallelism - underWay - suspended, Stalled(plan, progress, slots), progress.RoomForCanary);
+    }
+
+    public bool Covers(LeavingSlot slot)
+    {
+        if (slot.Phase == SlotPhase.Idle)
+            return true;
+        if (slot.Cause == StopCause.Update && Canaries <= 0)
+            return false;
+        return Slots + (slot.Phase == SlotPhase.NeedsRepair ? Repairs : 0) > 0;
+    }
+
+    /// <summary>What is left once the slot has its successor.</summary>
+    public UpdateAllowance After(LeavingSlot slot, UpdateProgress progress)
+    {
+        if (slot.Phase != SlotPhase.Idle)
+            return this with { Slots = Slots - 1, Canaries = slot.Cause == StopCause.Update ? Canaries - 1 : Canaries };
+        // A database cluster that already misses a member could lose its quorum with the next one.
+        var isMember = progress.IsSingleWriter(slot.Old) && !progress.AwaitsTurn(slot.Old);
+        return isMember ? this with { Slots = Slots - 1 } : this;
+    }
+
+    /// <summary>Counts the start-first tasks that must stop for their successors to be placed, but may not.</summary>
+    private static int Stalled(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    {
+        var blocking = Array.FindAll(
+            slots, slot => slot.Phase == SlotPhase.BlocksSuccessor && !progress.StopsFirst(slot.Old));
+        if (blocking.Length == 0)
+            return 0;
+        var gate = plan.NewGate();
+        return blocking.Count(slot => gate.ReasonToWait([slot.Old], slot.Cause) is not null);
+    }
+}

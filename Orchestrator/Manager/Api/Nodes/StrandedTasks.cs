@@ -1,0 +1,26 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Api.Nodes;
+
+/// <summary>Warns of the tasks that a change of a node leaves without any node. Pure.</summary>
+internal static class StrandedTasks
+{
+    /// <param name="state">after the change, of all namespaces</param>
+    /// <param name="tasks">those that ran on the node before the change</param>
+    public static IReadOnlyList<string> WarningsFor(StateSnapshot state, IEnumerable<ServiceTask> tasks)
+    {
+        var warnings = new List<string>();
+        foreach (var task in tasks.Where(task => state.Service(task.ServiceId) is not null)
+            .DistinctBy(task => task.ServiceId))
+        {
+            if (UnfitTasks.UnmetConstraint(state, task) is not { } unmet || UnfitTasks.HasOtherNode(state, task))
+                continue;
+            var spec = state.SpecOf(task);
+            var outcome = UnfitTasks.StaysForBudget(state, task) ? "keep running until one can" : "stop";
+            warnings.Add($"{unmet}, and no other node can run the tasks of service "
+                + $"{Namespaces.Qualify(spec.Namespace, spec.Name)}, so they {outcome}");
+        }
+        return warnings;
+    }
+}
