@@ -1,3 +1,4 @@
+using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -52,8 +53,8 @@ public sealed class ConstraintChangeTests
         Assert.That(StrandedTasks.WarningsFor(Plane.State, Plane.Running(web)).Single(), Does.Contain($"service web, so they {warning}"));
         _cluster.Run();
         Assert.That(_cluster.NodesOf(web), Is.EqualTo(nodes));
-        Assert.That(Plane.State.TasksOf(web).Values.Where(task => task.NodeId is not null).Select(new TaskMapper(Plane.State).Problem),
-            Is.All.Contain("node.labels.web==yes"));
+        Assert.That(Plane.State.TasksOf(web).Values.Where(task => task.NodeId is not null).Select(task => new TaskMapper(Plane.State).Write(task).Status),
+            Is.All.Matches<TaskStatusDto>(status => $"{status.Err} {status.Notice}".Contains("node.labels.web==yes", StringComparison.Ordinal)));
     }
 
     [Test]

@@ -39,7 +39,8 @@ internal static class JobTasks
         }
         if (!GoesOn(service, run))
             plan.TryDismiss(
-                task, StopCause.RunEnded, $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
+                task, StopCause.RunEnded,
+                $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
         else if (task.NodeId is null && task.Revision != run.Template && !task.Status.State.IsTerminal())
         {
             plan.TryStop(task, StopCause.RunEnded); // it waits for what is not asked for any more

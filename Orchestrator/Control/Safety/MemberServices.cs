@@ -24,7 +24,8 @@ internal static class MemberServices
         ];
         var writers = alike.SelectMany(DataOf).ToLookup(source => source);
         var members = Array.FindAll(alike, one => DataOf(one).Any(source => writers[source].Count() == 1));
-        return Array.Exists(members, one => one.Id == service.Id) ? [.. members.Where(one => one.Id != service.Id)] : [];
+        var isMember = Array.Exists(members, one => one.Id == service.Id);
+        return isMember ? [.. members.Where(one => one.Id != service.Id)] : [];
     }
 
     /// <summary>A disruption budget states the members itself.</summary>

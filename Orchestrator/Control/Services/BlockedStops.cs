@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Explains why an update, a drain or another move has not stopped a task yet. Nothing is stored. Pure.</summary>
+/// <summary>Explains why an update, drain or move has not stopped a task yet. Nothing is stored. Pure.</summary>
 internal sealed class BlockedStops(StateSnapshot state)
 {
     private readonly AvailabilityGate _gate = new(state, default);
@@ -23,15 +23,15 @@ internal sealed class BlockedStops(StateSnapshot state)
             return null;
         var gate = GateOf(service);
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
-            return unmet;
+            return null;
         if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtected(state, task))
             return reason;
         var (progress, successors) = RolloutOf(service);
         var mustStopFirst = progress.StopsFirst(task)
             || (successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsRefused(next));
         if (task.OnlyNode is not null && Coverage.ReasonAgainstRunning(state, task, service.Spec) is not null)
-            return gate.ReasonToWait([task], StopCause.Update) ?? unmet;
-        return progress.CauseOf(task) is { } cause && mustStopFirst ? gate.ReasonToWait([task], cause) ?? unmet : unmet;
+            return gate.ReasonToWait([task], StopCause.Update);
+        return progress.CauseOf(task) is { } cause && mustStopFirst ? gate.ReasonToWait([task], cause) : null;
     }
 
     /// <returns>null unless every task that the update has yet to replace waits</returns>

@@ -45,7 +45,7 @@ internal static class Coverage
         if (excluded.Count == 0)
             return;
         var hasNode = HasNodeFor(state, service.Id, spec);
-        var allowance = plan.Wanted.Except(excluded).Any(progress.IsMoving)
+        var allowance = plan.Wanted.Except(excluded).Any(task => progress.IsMoving(task) && !WaitsForOldWriter(task))
             ? 0
             : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
         foreach (var task in excluded.OrderBy(task => task.Status.Serves).ThenBy(task => task.Status.IsPrimary))
@@ -59,6 +59,10 @@ internal static class Coverage
             else if (allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))
                 allowance--;
         }
+
+        // The nodes may share storage, so a writer on a new node starts only after the old one has stopped.
+        bool WaitsForOldWriter(ServiceTask task) =>
+            task is { IsReleased: false, Restart: null } && progress.IsSingleWriter(task);
     }
 
     /// <summary>An update to constraints that no node meets stops no task, like that of a replicated service.</summary>

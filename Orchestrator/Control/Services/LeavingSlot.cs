@@ -71,8 +71,8 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             if (slot.IsStranded(plan))
                 return SlotPhase.Stranded;
             // A task may be promoted while its successor is prepared. A released successor cannot be withdrawn.
-            if (old.Status.IsPrimary && StopRules.Of(slot.Cause).PrimaryLast && slot.Successor is not { IsReleased: true }
-                && order.Value.ReasonToWait([old]) is not null)
+            if (old.Status.IsPrimary && StopRules.Of(slot.Cause).PrimaryLast
+                && slot.Successor is not { IsReleased: true } && order.Value.ReasonToWait([old]) is not null)
                 return SlotPhase.AwaitsStandbys;
             if (slot.Successor is not null)
                 return blocking.Contains(old.Id) ? SlotPhase.BlocksSuccessor : SlotPhase.HandsOver;

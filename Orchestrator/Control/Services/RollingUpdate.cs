@@ -76,7 +76,7 @@ internal static class RollingUpdate
     /// <summary>Lets prepared tasks start: after their delay, and when nothing of their slot is in the way.</summary>
     public static void Promote(TaskPlan plan, UpdateProgress progress)
     {
-        var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(progress, task))
+        var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(plan, progress, task))
             .Select(task => task.Place).ToHashSet();
         WriterGate? writers = null;
         var handovers = new LocalHandovers(plan);
@@ -175,8 +175,12 @@ internal static class RollingUpdate
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
         && (!NodeFitness.IsLost(state, task) || NodeFitness.MayRunOn(state, task));
 
-    /// <summary>Not told yet, since its successor is still prepared.</summary>
-    private static bool IsToStop(UpdateProgress progress, ServiceTask task) =>
+    /// <summary>
+    /// It stops once its successor is prepared. A held task that is alone in its slot, such as the restart of an old
+    /// task beside the canaries, does not wait for itself.
+    /// </summary>
+    private static bool IsToStop(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
         task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
-        && progress.StopsFirst(task);
+        && progress.StopsFirst(task)
+        && (task.IsReleased || plan.Wanted.Any(other => other.Place == task.Place && other.Id != task.Id));
 }
