@@ -27,7 +27,7 @@ public sealed class VolumeRecoveryTests
     public void Begin()
     {
         _disks.Clear();
-        _cluster = new(Formats.DataSafety);
+        _cluster = new(Formats.Version05);
         _cluster.Plane.Store.CaptureSnapshot()(_emptyBackup = new());
         _db = _cluster.CreateOnA("db", Named("data"));
         StoreIdentities("abc");
@@ -69,6 +69,95 @@ public sealed class VolumeRecoveryTests
 
         bool CanStartOnA() => _cluster.AssignmentOf(_cluster.Plane.Wanted(_db).Single()).RequiredVolumes.Single()
             .Matches(_disks["a"].Volumes!.Find("data"));
+    }
+
+    [Test]
+    public void A_switch_that_only_the_old_copy_has_learned_of_is_completed(
+        [Values("ab", "ba")] string order, [Values] bool isInBackup, [Values] bool hasIncompleteIdentity)
+    {
+        WhileStopped(() =>
+        {
+            var draft = new VolumeDraft(State, _cluster.Plane.Now);
+            var target = BeginCopy(draft, "b");
+            _cluster.Plane.Apply([.. draft.Changes]);
+            _disks["b"] = State.Nodes["b"].Description;
+            if (hasIncompleteIdentity)
+                StoreIdentities("b");
+            draft = new VolumeDraft(State, _cluster.Plane.Now);
+            VolumeSwitch.Complete(draft, State.Volumes[target.Key], [Current]);
+            _cluster.Plane.Apply([.. draft.Changes]);
+        });
+        StoreIdentities("a");
+        var newest = Current;
+        Restore(isInBackup ? _backup : _emptyBackup);
+        Connect(order);
+        if (!isInBackup)
+            _db = _cluster.Create("db", Named("data"));
+        AssertRunsOn(newest);
+    }
+
+    [Test]
+    public void A_forged_successor_is_ignored()
+    {
+        SwitchTo("b");
+        StoreIdentities("a");
+        var old = _disks["a"].Volumes!.Volumes.Single();
+        var forged = old.Identity! with { Successor = old.Identity!.Successor! with { Id = "other" } };
+        Restore(_backup);
+        var stored = VolumeIdentities.ToStore(State, new("a"), new() { Volumes = [old with { Identity = forged }] });
+        Assert.That(stored.Volumes.Single().Identity!.Successor, Is.Null);
+    }
+
+    [Test]
+    public void A_removal_covers_the_copy_of_a_node_that_connects_later([Values] bool isResetFirst)
+    {
+        SwitchTo("b");
+        StoreIdentities("abc");
+        Restore(_backup);
+        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Set(NodeState.Down, "b");
+        Connect("a");
+        _cluster.Remove(_db);
+        if (isResetFirst)
+            _cluster.Write("data", writes => writes.Reset());
+        _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
+        CompleteRemovals("a");
+        Connect("b");
+        CompleteRemovals("b");
+        Assert.That(_cluster.Copies, Is.Empty);
+        Assert.That(_disks["b"].Volumes!.Volumes, Is.Empty);
+    }
+
+    [Test]
+    public void A_removal_covers_a_stale_copy_that_became_current_after_the_backup()
+    {
+        SwitchTo("b");
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+        WhileStopped(() => _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"])));
+        StoreIdentities("a");
+        RestoreWithoutNodeA(_backup);
+        _cluster.Remove(_db);
+        _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
+        Connect("a");
+        CompleteRemovals("a");
+        Assert.That(_disks["a"].Volumes!.Volumes, Is.Empty);
+    }
+
+    [Test]
+    public void A_removal_in_the_backup_spares_a_volume_that_was_created_later()
+    {
+        _cluster.Remove(_db);
+        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
+        CompleteRemovals("a");
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+        Connect("b");
+        _db = _cluster.Create("db", Named("data"), change: spec => Only(spec, "b"));
+        StoreIdentities("b");
+        var newest = Current;
+        Restore(_backup);
+        Connect("b");
+        Assert.That(Current.Key, Is.EqualTo(newest.Key));
     }
 
     [Test]
@@ -265,6 +354,23 @@ public sealed class VolumeRecoveryTests
             var volumes = (description.Volumes?.Volumes ?? []).Select(found => found with { Identity = updates.GetValueOrDefault(found.Name) });
             _disks[node.Key] = description with { Volumes = new() { Volumes = [.. volumes] } };
         }
+    }
+
+    /// <summary>As the node's agent does.</summary>
+    private void CompleteRemovals(string node)
+    {
+        var inventory = _disks[node].Volumes!;
+        var accepted = AssignedVolumes.RemovalsOn(State, new(node))
+            .RemoveAll(removal => removal.Volume.HasBecomeCurrent(inventory.Find(removal.Volume.EngineName)));
+        _disks[node] = _disks[node] with
+        {
+            Volumes = new()
+            {
+                Volumes = inventory.Volumes.RemoveAll(found => accepted.Any(removal => removal.Volume.EngineName == found.Name)),
+                Removals = [.. accepted.Select(removal => new VolumeRemovalResult { Removal = removal.Id })],
+            },
+        };
+        Connect(node);
     }
 
     private void Restore(ArrayBufferWriter<byte> backup)

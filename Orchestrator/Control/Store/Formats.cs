@@ -101,6 +101,7 @@ public static class Formats
     internal static int OfNode(Node node) => node switch
     {
         { Status.StoredConditions: not null } => Version05,
+        { Description.Volumes: { } all } when all.Volumes.Any(one => one.Identity?.Successor is not null) => Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
         { Description.Networking.ProxyError.Length: > 0 } => Gateway,
@@ -119,6 +120,7 @@ public static class Formats
 
     internal static int OfVolume(Volume volume) => volume switch
     {
+        { IsTombstone: true } => Version05,
         { Hold: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => DataSafety,
         { Hold.IsLoading: true } => DataSafety,
         { Hold: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Pods,

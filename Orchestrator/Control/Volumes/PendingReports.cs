@@ -31,6 +31,8 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 
     public static bool IsAwaited(Node? node) => node is { IsDown: false, Description.Volumes.IsFromBackup: true };
 
+    public static bool LacksReport(Node node) => node.Description.Volumes is { IsFromBackup: true };
+
     public static string TextOf(Node node) =>
         $"node {node.Description.Hostname} has not reported its volumes since the cluster was restored: try again";
 
@@ -62,8 +64,6 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         }
         return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.Plain(name)} is being added" : null;
     }
-
-    private static bool LacksReport(Node node) => node.Description.Volumes is { IsFromBackup: true };
 
     /// <summary>A user has asked for an empty volume after the restore, when the node was already down.</summary>
     private static bool WasResetWithout(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }

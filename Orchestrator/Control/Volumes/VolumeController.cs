@@ -14,7 +14,7 @@ public sealed class VolumeController : IController
         new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns, Table.Namespaces);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        NodesWithRows(change).Concat(NodesWithIdentities(change)).Concat(RejoinedNodes(change)).Distinct();
+        NodesWithRows(change).Concat(NodesWithIdentities(change, before)).Concat(RejoinedNodes(change)).Distinct();
 
     /// <summary>The former node may be marked down before or after its host has joined again.</summary>
     private static IEnumerable<string> RejoinedNodes(StateChange change)
@@ -30,13 +30,21 @@ public sealed class VolumeController : IController
                 yield return node.Key;
     }
 
-    /// <summary>The copies of a namespace that a restore has lost are recorded when it is created again.</summary>
-    private static IEnumerable<string> NodesWithIdentities(StateChange change)
+    /// <summary>
+    /// The copies of a namespace that a restore has lost are recorded when it is created again. A node's first report
+    /// may list the successor of another node's copy.
+    /// </summary>
+    private static IEnumerable<string> NodesWithIdentities(StateChange change, StateSnapshot before)
     {
-        var nodes = change.Keys is { } keys && keys.All(key => key.Table != Table.Namespaces)
+        var state = change.Snapshot;
+        var nodes = change.Keys is { } keys && !keys.Any(key => key.Table == Table.Namespaces || IsNewReport(key))
             ? keys.Where(key => key.Table == Table.Nodes).Select(key => key.Key)
-            : change.Snapshot.Nodes.Keys;
-        return nodes.Where(id => VolumeRecovery.AppliesTo(change.Snapshot.Node(new(id))));
+            : state.Nodes.Keys;
+        return nodes.Where(id => VolumeRecovery.AppliesTo(state.Node(new(id))));
+
+        bool IsNewReport(ChangedKey key) => key.Table == Table.Nodes
+            && VolumeRecovery.HasReportedVolumes(state.Node(new(key.Key)))
+            && !VolumeRecovery.HasReportedVolumes(before.Node(new(key.Key)));
     }
 
     private static IEnumerable<string> NodesWithRows(StateChange change)
@@ -70,7 +78,9 @@ public sealed class VolumeController : IController
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
         {
-            if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
+            if (volume.IsTombstone)
+                Tombstones.DeleteIfObsolete(draft, volume, node);
+            else if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
                 VolumeHolds.Keep(draft, volume);
             else if (VolumeHolds.IsAbandoned(state, volume))
                 VolumeHolds.Release(draft, volume);

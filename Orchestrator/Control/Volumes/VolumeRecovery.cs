@@ -15,31 +15,70 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     public static bool AppliesTo(Node? node) => node is { IsDown: false, Description.Volumes: { } inventory }
         && inventory.Volumes.Any(found => found.Identity is not null);
 
+    public static bool HasReportedVolumes(Node? node) =>
+        node is { IsDown: false, Description.Volumes: { IsFromBackup: false, Volumes.IsEmpty: false } };
+
     public ImmutableArray<Change> Decide()
     {
         var reported = node.Description.Volumes!.Volumes
             .Where(found => found is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
             .OrderBy(found => found.Identity!.IsStale).ThenByDescending(found => found.Identity!.Generation);
-        foreach (var copy in reported.Select(RowOf))
-            if (copy.IsStale)
-                RecordStale(copy);
-            else
-                RecordCurrent(copy);
+        foreach (var found in reported)
+        {
+            var copy = RowOf(node, found, found.Identity!);
+            if (found.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
+                RecordSuccessor(successor.ToIdentity(copy.Name));
+            Record(copy);
+        }
         return [.. _draft.Changes, .. _evictions.Values];
     }
 
     private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } space
         || state.All(StoredKinds.Namespaces).ContainsKey(space);
 
-    private Volume RowOf(EngineVolume found)
-    {
-        var identity = found.Identity!;
-        return _draft.New(identity.Name, node, "") with
+    private Volume RowOf(Node host, EngineVolume found, VolumeIdentity identity) =>
+        _draft.New(identity.Name, host, "") with
         {
             Id = identity.Id, EngineName = found.Name, Origin = identity.Origin, Slots = identity.Slots,
             StoredGeneration = identity.Generation, IsStale = identity.IsStale, IsPerNode = identity.IsPerNode,
             IsIncomplete = identity.IsIncomplete, IsCreated = true, IsLabelled = found.Id == identity.Id,
         };
+
+    private bool IsBeingRemoved(Volume copy) =>
+        _draft.CopiesOf(copy.Name).Any(row => row.Key == copy.Key && row.Removal.Length > 0);
+
+    /// <summary>The managers were lost before the node of the new copy had learned of the switch.</summary>
+    private void RecordSuccessor(VolumeIdentity successor)
+    {
+        foreach (var host in state.Nodes.Values.Where(HasReportedVolumes))
+            foreach (var found in host.Description.Volumes!.Volumes)
+                if (found.IsLocal && found.Id == successor.Id
+                    && (found.Identity?.Generation ?? 0) < successor.Generation)
+                    Record(RowOf(host, found, successor));
+    }
+
+    private void Record(Volume copy)
+    {
+        if (Tombstones.Covering(_draft, copy) is { } tombstone)
+            RecordRemoved(copy, tombstone);
+        else if (copy.IsStale)
+            RecordStale(copy);
+        else
+            RecordCurrent(copy);
+    }
+
+    /// <summary>A node refuses a removal whose generation is behind its own, so that removal is replaced.</summary>
+    private void RecordRemoved(Volume copy, Volume tombstone)
+    {
+        var own = _draft.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
+        if (own?.Generation > tombstone.Generation)
+            return; // the name was used again after the removal
+        if (own is { Removal.Length: > 0 } && own.Generation >= copy.Generation)
+            return;
+        _draft.PutKeepingGeneration(copy with
+        {
+            Meta = own?.Meta ?? copy.Meta, IsStale = true, Slots = [], Removal = $"{tombstone.Removal}/{copy.Id}",
+        });
     }
 
     /// <summary>

@@ -53,9 +53,11 @@ internal static class VolumeIdentityFile
     private static string? PathOf(string? data) =>
         Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
 
+    /// <summary>The successor follows in the same format. Older versions ignore it.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
-        identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature, "");
+        identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,
+        identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
     {
@@ -66,8 +68,8 @@ internal static class VolumeIdentityFile
 
     private static VolumeIdentity? Parse(string text)
     {
-        if (text.Split('\n')
-                is not [var name, var id, var origin, var number, var state, var kind, var slots, var signature, _, ..]
+        if (text.Split('\n', count: 9) is not
+                [var name, var id, var origin, var number, var state, var kind, var slots, var signature, var rest]
             || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var generation))
             return null;
         return new VolumeIdentity
@@ -75,6 +77,7 @@ internal static class VolumeIdentityFile
             Name = name, Id = id, Origin = origin, Generation = generation, IsStale = state != "current",
             IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             IsIncomplete = state == "incomplete", Signature = signature,
+            Successor = Parse(rest) is { } successor ? VolumeSuccessor.Of(successor) : null,
         };
     }
 }

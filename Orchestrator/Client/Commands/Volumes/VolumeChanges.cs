@@ -126,10 +126,6 @@ internal static class VolumeChanges
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");
         await run.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, run.IsOn("--force") && !onlyStale, ct);
-        if (node is null && !onlyStale)
-            foreach (var host in volume?.UnreportedNodes ?? [])
-                run.Error.WriteLine($"Warning: node {host} has not connected since the cluster was restored. If it has "
-                    + $"a newer copy, volume {name} reappears when the node connects: remove the volume again then.");
         var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {

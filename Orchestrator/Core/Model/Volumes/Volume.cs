@@ -59,6 +59,12 @@ public sealed record Volume : IStoreObject, INamespaced
     [Key(16)] public long StoredGeneration { get; init; }
 
     /// <summary>
+    /// The row has no data. It records that the name was removed at <see cref="Generation"/>, when the node may have
+    /// had copies that a restored state lacks.
+    /// </summary>
+    [Key(17)] public bool IsTombstone { get; init; }
+
+    /// <summary>
     /// When the copy last became current or stale, in Unix milliseconds, raised above that of the name's other copies.
     /// A counter would repeat its values after a cluster restore.
     /// </summary>

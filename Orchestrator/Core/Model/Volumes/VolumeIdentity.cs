@@ -34,6 +34,9 @@ public sealed record VolumeIdentity
     /// <inheritdoc cref="Volume.IsIncomplete"/>
     [Key(8)] public bool IsIncomplete { get; init; }
 
+    /// <summary>For a stale copy: the copy that replaced it. <see cref="Signature"/> does not cover it.</summary>
+    [Key(9)] public VolumeSuccessor? Successor { get; init; }
+
     public static VolumeIdentity Of(Volume copy) => new()
     {
         Id = copy.Id, Name = copy.Name, Origin = copy.Origin, Generation = copy.Generation, IsStale = copy.IsStale,
@@ -43,6 +46,38 @@ public sealed record VolumeIdentity
     /// <summary>Managers that were restored from a backup must not overwrite a later identity.</summary>
     public bool Replaces(VolumeIdentity? stored) =>
         stored is null || (stored.Generation <= Generation && stored.Signature != Signature);
+}
+
+/// <summary>
+/// The signed identity of a current copy, which the node of the replaced copy also stores. The managers may be lost
+/// before the current copy's own node has stored it.
+/// </summary>
+[MessagePackObject]
+public sealed record VolumeSuccessor
+{
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public string Origin { get; init; } = "";
+
+    [Key(2)] public long Generation { get; init; }
+
+    [Key(3)] public bool IsPerNode { get; init; }
+
+    [Key(4)] public ImmutableArray<string> Slots { get; init; } = [];
+
+    [Key(5)] public string Signature { get; init; } = "";
+
+    public static VolumeSuccessor Of(VolumeIdentity current) => new()
+    {
+        Id = current.Id, Origin = current.Origin, Generation = current.Generation, IsPerNode = current.IsPerNode,
+        Slots = current.Slots, Signature = current.Signature,
+    };
+
+    public VolumeIdentity ToIdentity(string name) => new()
+    {
+        Id = Id, Name = name, Origin = Origin, Generation = Generation, IsPerNode = IsPerNode, Slots = Slots,
+        Signature = Signature,
+    };
 }
 
 /// <summary>Tells a node to store an identity, as soon as the volume exists.</summary>

@@ -40,7 +40,9 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             else
                 throw ApiException.Conflict($"volume {_shown} is on node {copy.Hostname}, which cannot remove volumes: "
                     + "it needs this version of swarmnet");
-        return _draft.Changes;
+        var isWholeName = node is null && !onlyStale && incomplete is null;
+        var conditions = isWholeName ? Tombstones.Add(state, _draft, name, requestId, now) : [];
+        return [.. conditions, .. _draft.Changes];
     }
 
     /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>

@@ -42,7 +42,7 @@ internal static class AssignedVolumes
 
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>
     [
-        .. state.VolumesOn(node).Where(volume => volume.Removal.Length > 0)
+        .. state.VolumesOn(node).Where(volume => volume is { Removal.Length: > 0, IsTombstone: false })
             .Select(volume => new VolumeRemoval { Id = volume.Removal, Volume = VolumeReference.To(volume) }),
     ];
 }

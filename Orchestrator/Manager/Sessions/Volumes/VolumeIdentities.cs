@@ -26,7 +26,10 @@ internal static class VolumeIdentities
                let identity = Signed(state, VolumeIdentity.Of(copy))
                where identity.Replaces(stored[copy.EngineName].FirstOrDefault())
                where copy.Hold is not { IsLoading: true }
-               select new VolumeIdentityUpdate { Volume = VolumeReference.To(copy), Identity = identity },
+               select new VolumeIdentityUpdate
+               {
+                   Volume = VolumeReference.To(copy), Identity = identity with { Successor = SuccessorOf(state, copy) },
+               },
         ];
     }
 
@@ -36,16 +39,45 @@ internal static class VolumeIdentities
     {
         return reported with
         {
-            Volumes = [.. reported.Volumes.Select(found => IsAhead(found) ? found : found with { Identity = null })],
+            Volumes = [.. reported.Volumes.Select(found => found with { Identity = IdentityToStore(found) })],
             FormerNodeIds = state.Level < Formats.DataSafety ? [] : reported.FormerNodeIds,
         };
 
-        bool IsAhead(EngineVolume found) => found.Identity is { } identity && state.Level >= Formats.DataSafety
-            && (state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{found.Name}") is not { } row
-                || row.Generation < identity.Generation)
-            && CryptographicOperations.FixedTimeEquals(
-                Encoding.UTF8.GetBytes(Signed(state, identity).Signature), Encoding.UTF8.GetBytes(identity.Signature));
+        VolumeIdentity? IdentityToStore(EngineVolume found)
+        {
+            if (found.Identity is not { } identity || state.Level < Formats.DataSafety)
+                return null;
+            var successor = UnknownSuccessorOf(state, identity);
+            var row = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{found.Name}");
+            var isAhead = row is null || row.Generation < identity.Generation || successor is not null;
+            return isAhead && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
+        }
     }
+
+    private static VolumeSuccessor? SuccessorOf(StateSnapshot state, Volume copy)
+    {
+        if (state.Level < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
+            return null;
+        var successor = RowsOf(state, copy.Name)
+            .Where(row => row is { IsActive: true, Hold: not { IsLoading: true } } && row.Generation > copy.Generation)
+            .MinBy(row => row.Generation);
+        return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));
+    }
+
+    private static VolumeSuccessor? UnknownSuccessorOf(StateSnapshot state, VolumeIdentity identity)
+    {
+        if (state.Level < Formats.Version05 || identity.Successor is not { } successor)
+            return null;
+        var isKnown = RowsOf(state, identity.Name).Any(row => row.Generation >= successor.Generation);
+        return !isKnown && IsAuthentic(state, successor.ToIdentity(identity.Name)) ? successor : null;
+    }
+
+    private static IEnumerable<Volume> RowsOf(StateSnapshot state, string name) =>
+        state.Volumes.StartingWith($"{name}/").Select(row => row.Value);
+
+    private static bool IsAuthentic(StateSnapshot state, VolumeIdentity identity) =>
+        CryptographicOperations.FixedTimeEquals(
+            Encoding.UTF8.GetBytes(Signed(state, identity).Signature), Encoding.UTF8.GetBytes(identity.Signature));
 
     private static VolumeIdentity Signed(StateSnapshot state, VolumeIdentity identity) => identity with
     {
