@@ -5,6 +5,7 @@ using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Traffic;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 
@@ -180,8 +181,16 @@ internal static class Revisions
         Endpoint = tasks.Endpoint,
         Labels = rest.Labels.Where(label => !TemplateIdentity.IsOfTasks(label.Key))
             .Concat(tasks.Labels.Where(label => TemplateIdentity.IsOfTasks(label.Key)))
-            .ToImmutableSortedDictionary(StringComparer.Ordinal),
+            .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(rest, tasks)),
     };
+
+    /// <summary>The earlier images may need the earlier secrets, but newer credentials take precedence.</summary>
+    private static KeyValuePair<string, string>[] PullSecretsOf(ServiceSpec newer, ServiceSpec earlier)
+    {
+        var names = string.Join(',', SpecReferences.Of(newer, ReferenceKind.PullSecret)
+            .Union(SpecReferences.Of(earlier, ReferenceKind.PullSecret)));
+        return names.Length == 0 ? [] : [new(WorkloadLabels.PullSecrets, names)];
+    }
 
     /// <summary>An update that was to wait after its first tasks goes on.</summary>
     public static Change Promoted(Service service, DateTimeOffset now) =>
