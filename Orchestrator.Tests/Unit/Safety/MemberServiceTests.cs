@@ -84,6 +84,42 @@ public sealed class MemberServiceTests
     }
 
     [Test]
+    public void A_member_that_ended_with_its_host_soon_after_its_start_is_awaited()
+    {
+        _members[0] = Add("db4", Named("data4"));
+        _cluster.Run(rounds: 3);
+        var task = Plane.Running(_members[0]).Single();
+        var status = (task.Status with { State = TaskState.Failed }).WithError("reboot", TaskError.Of(TaskErrorKind.HostEvent));
+        Plane.Apply(Change.Update(task with { Meta = task.Meta.Touched(Plane.Now), Status = status }));
+        Assert.That(Stop("data2").Waiting, Does.Contain("db4 is not ready yet"));
+    }
+
+    [Test]
+    public void A_member_is_awaited_however_many_of_its_tasks_were_replaced_before_they_ran()
+    {
+        for (var deletion = 0; deletion < 8; deletion++)
+        {
+            var task = Plane.Wanted(_members[0]).Single();
+            var permit = StopPermit.Request(new(State, Plane.Now), [task], StopCause.Deletion, out _)!;
+            Plane.Apply(Change.Update(permit.Evict(task, "deleted")));
+            Plane.Settle();
+            _cluster.Report(State.Task(task.Id)!, TaskState.Shutdown);
+            Plane.Advance(TimeSpan.FromSeconds(1));
+            Plane.Settle();
+        }
+        Assert.That(Stop("data2").Waiting, Does.Contain("db1 is not ready yet"));
+    }
+
+    [Test]
+    public void A_member_that_has_recovered_from_a_crash_loop_is_awaited()
+    {
+        var task = Plane.Running(_members[0]).Single();
+        Plane.Apply(Change.Update(task with { Restart = new() { Replaces = new("crashed"), NotBefore = Plane.Now, Failures = 5 } }));
+        SetError(_members[0], "not ready");
+        Assert.That(Stop("data2").Waiting, Does.Contain("db1 is not ready yet"));
+    }
+
+    [Test]
     public void A_version_that_breaks_one_member_does_not_reach_the_others()
     {
         UpdateAll();

@@ -29,7 +29,7 @@ internal static class MemberOutages
         if (Array.Find(wanted, one => serves(one)) is { } ready)
             return isUpdating && ready.Revision == member.TemplateRevision;
         var worked = Array.FindAll(tasks, HasWorked);
-        if (worked.Length == 0 || Array.Exists(wanted, one => IsHopeless(state, one)))
+        if (worked.Length == 0 || Array.Exists(wanted, one => IsHopeless(state, one, tasks)))
             return false;
         var drain = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
         if (drain is not null && worked.MaxBy(one => one.Meta.CreatedAt)!.NodeId == task.NodeId)
@@ -49,6 +49,13 @@ internal static class MemberOutages
         MemberServices.OthersOf(state, service).FirstOrDefault(member => member.Meta.UpdatedAt >= since
             && HasFailedUpdate(member) && HasLostTask(state.TasksOf(member.Id).Values, since));
 
+    /// <summary>Only this task shows that its member has worked, so the task history must keep it.</summary>
+    /// <param name="slot">all tasks of its slot</param>
+    public static bool IsLastToHaveWorked(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slot) =>
+        state.Service(task.ServiceId) is { } service && MemberServices.IsCandidate(state, service)
+        && slot.Where(HasWorked).MaxBy(one => one.Meta.CreatedAt)?.Id == task.Id
+        && !MemberServices.OthersOf(state, service).IsEmpty;
+
     private static bool HasLostTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
         !tasks.Any(task => task is { Desired: <= TaskState.Complete, Status.Serves: true })
         && tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && HasWorked(task));
@@ -60,11 +67,17 @@ internal static class MemberOutages
 
     /// <summary>It was ready, and did not crash soon afterwards.</summary>
     private static bool HasWorked(ServiceTask task) => task.RunningSince is { } since
-        && (task.Status.State is not (TaskState.Failed or TaskState.Complete)
+        && (task.Status.State is not (TaskState.Failed or TaskState.Complete) || !TaskEnds.Counts(task)
             || task.Meta.UpdatedAt - since >= Defaults.StableRun);
 
-    private static bool IsHopeless(StateSnapshot state, ServiceTask wanted) =>
-        wanted.Restart?.Failures >= CrashLoop || wanted.Status.Restarts >= CrashLoop || Restarts.IsLast(state, wanted);
+    /// <summary>The counts of failures outlast a recovery, so they matter only if the latest run has crashed.</summary>
+    private static bool IsHopeless(StateSnapshot state, ServiceTask wanted, ServiceTask[] tasks)
+    {
+        if (Restarts.IsLast(state, wanted) || wanted.Status is { IsRestarting: true, Restarts: >= CrashLoop })
+            return true;
+        var latest = tasks.Where(one => HasWorked(one) || TaskEnds.Counts(one)).MaxBy(one => one.Meta.CreatedAt);
+        return wanted.Restart?.Failures >= CrashLoop && latest is not null && !HasWorked(latest);
+    }
 
     private static DateTimeOffset LastChangeOf(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is { IsReady: false } node && node.Status.Since > task.Meta.UpdatedAt

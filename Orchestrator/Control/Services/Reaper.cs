@@ -1,4 +1,5 @@
 using Orchestrator.Control.Pods;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Volumes;
 
@@ -34,7 +35,8 @@ internal static class Reaper
         // Why one has failed is worth more than that another was replaced.
         var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
         foreach (var old in bestFirst.Skip(limit - wanted.Count()))
-            if (IsHistory(old) && !IsNeededForReturn(plan, old, wanted))
+            if (IsHistory(old) && !IsNeededForReturn(plan, old, wanted)
+                && !MemberOutages.IsLastToHaveWorked(plan.State, old, slot))
                 plan.Delete(old);
     }
 
