@@ -71,6 +71,16 @@ public sealed class ConstraintChangeTests
         Assert.That(_cluster.NodesOf(web).Order(), Is.EqualTo("bc"));
     }
 
+    [Test]
+    public void The_last_global_task_stays_until_it_is_ready_on_the_node_that_got_the_label()
+    {
+        Label("web", "a");
+        var web = Create(ModeKind.Global, budget: 1);
+        Label("web", "b");
+        Assert.That(FewestReady(web), Is.EqualTo(1));
+        Assert.That(_cluster.NodesOf(web), Is.EqualTo("b"));
+    }
+
     [TestCase(FailureAction.Pause, UpdateState.Paused, 3)]
     [TestCase(FailureAction.Rollback, UpdateState.RollbackCompleted, 3)]
     [TestCase(FailureAction.Continue, UpdateState.Completed, 0)]

@@ -45,6 +45,8 @@ internal static class Coverage
         if (excluded.Count == 0)
             return;
         var hasNode = HasNodeFor(state, service.Id, spec);
+        // The budget counts a new task as unavailable only once it is stored.
+        var isAddingTask = plan.Wanted.Any(task => state.Task(task.Id) is null && !WaitsForOldWriter(task));
         var allowance = plan.Wanted.Except(excluded).Any(task => progress.IsMoving(task) && !WaitsForOldWriter(task))
             ? 0
             : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
@@ -53,7 +55,7 @@ internal static class Coverage
             var reason = ReasonAgainstRunning(state, task, spec)!;
             if (!PlacementFit.Allows(state.Node(task.OnlyNode!.Value)!, state.SpecOf(task)))
             {
-                if (hasNode || !AvailabilityGate.HasBudget(state, task))
+                if ((hasNode && !isAddingTask) || !AvailabilityGate.HasBudget(state, task))
                     plan.TryDismiss(task, StopCause.Constraints, reason);
             }
             else if (allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))
