@@ -21,12 +21,15 @@ internal sealed class Container(Assignment assignment)
 
     public int Starts { get; set; }
 
+    /// <summary>As the agent finds out from the host's boot id.</summary>
+    public TaskErrorKind? Interruption { get; set; }
+
     public bool Runs => State == ContainerState.Running;
 
     public void Exit(int code) => (State, ExitCode, Health) = (ContainerState.Exited, code, ContainerHealth.None);
 
     public ContainerObservation Observe() => new(Id, TaskId, State)
     {
-        ExitCode = ExitCode, Health = Health, StartedAt = StartedAt, Pid = Runs ? 1 : 0,
+        ExitCode = ExitCode, Health = Health, StartedAt = StartedAt, Pid = Runs ? 1 : 0, Interruption = Interruption,
     };
 }

@@ -48,7 +48,7 @@ internal sealed class Host
 
     public void Start()
     {
-        if (Agent is not null)
+        if (Agent is not null || _cluster.RetiredHosts.Contains(this))
             return;
         _cluster.Trace(() => $"{Id}: the agent starts");
         Agent = new AgentLife(_cluster, this);

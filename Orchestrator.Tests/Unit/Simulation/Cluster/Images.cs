@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>What a program does is in the name of its image.</summary>
+/// <summary>What a program does is in the name or tag of its image.</summary>
 internal static class Images
 {
     public const string Good = "good";
@@ -17,5 +17,6 @@ internal static class Images
     /// <summary>Nobody has it.</summary>
     public const string Missing = "missing";
 
-    public static bool Is(string image, string kind) => image.StartsWith(kind, StringComparison.Ordinal);
+    public static bool Is(string image, string kind) =>
+        image.StartsWith(kind, StringComparison.Ordinal) || image.EndsWith($":{kind}", StringComparison.Ordinal);
 }

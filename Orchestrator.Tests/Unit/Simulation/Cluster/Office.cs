@@ -109,7 +109,7 @@ internal sealed class Office
     /// <param name="done">whether it is so now</param>
     public void ChangeNode(NodeId id, Func<Node, Node?> change, Action<bool> done)
     {
-        if (change(State.Node(id)!) is not { } next)
+        if (State.Node(id) is not { } node || change(node) is not { } next)
         {
             done(true);
             return;

@@ -75,8 +75,8 @@ internal sealed class Rules(SimulatedCluster cluster)
         foreach (var key in change.Keys ?? AllKeys(before).Union(AllKeys(State)))
             if (key.Table == Table.Tasks)
                 Check(before, before.Tasks.GetValueOrDefault(key.Key), State.Tasks.GetValueOrDefault(key.Key));
-            else if (key.Table == Table.Nodes)
-                Check(before.Nodes.GetValueOrDefault(key.Key), State.Nodes[key.Key]);
+            else if (key.Table == Table.Nodes && State.Nodes.TryGetValue(key.Key, out var node))
+                Check(before.Nodes.GetValueOrDefault(key.Key), node);
             else if (key.Table == Table.Services)
                 Note(State.Services.GetValueOrDefault(key.Key), key.Key);
     }
@@ -165,6 +165,8 @@ internal sealed class Rules(SimulatedCluster cluster)
 
     private void Check(Node? old, Node now)
     {
+        foreach (var label in old?.Spec.Labels.Keys.Except(now.Spec.Labels.Keys) ?? [])
+            _moved.UnionWith(State.TasksOn(now.Id).Values.Where(task => NeedsLabel(task, label)).Select(task => task.Key));
         if (old?.Status.State == now.Status.State && old.Spec.Availability == now.Spec.Availability)
             return;
         cluster.Trace(() => $"{now.Id} is {now.Status.State} {now.Status.Message}, {now.Spec.Availability}");
@@ -187,6 +189,9 @@ internal sealed class Rules(SimulatedCluster cluster)
         : $"service {service.UniqueName}: {service.Spec.Mode.Kind} {service.Spec.Mode.Replicas} of "
             + $"{service.Spec.Template.Container.Image}, revision "
             + $"{service.Revision}, template {service.TemplateRevision}, {service.UpdateStatus?.State} {service.UpdateStatus?.Message}");
+
+    private bool NeedsLabel(ServiceTask task, string label) => (State.SpecOf(task).Template.Placement?.Constraints ?? [])
+        .Any(constraint => constraint.StartsWith($"node.labels.{label}==", StringComparison.Ordinal));
 
     private bool IsRunning(ServiceTask task) =>
         cluster.Hosts.Any(host => host.Runtime.Running.Any(container => container.TaskId == task.Id));

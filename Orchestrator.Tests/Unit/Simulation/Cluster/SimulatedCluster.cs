@@ -41,9 +41,14 @@ internal sealed class SimulatedCluster : IApplication
 
     public bool IsHealed { get; private set; }
 
+    public DateTimeOffset HealedAt { get; private set; }
+
     public Rules Rules { get; }
 
-    public ImmutableArray<Host> Hosts { get; }
+    public ImmutableArray<Host> Hosts { get; private set; }
+
+    /// <summary>The hosts of removed nodes, which stay off.</summary>
+    public List<Host> RetiredHosts { get; } = [];
 
     public IWorkload Workload { get; set; }
 
@@ -109,11 +114,22 @@ internal sealed class SimulatedCluster : IApplication
         World.Heal();
     }
 
+    /// <returns>an empty host, which has not started yet</returns>
+    public Host Replace(Host old)
+    {
+        old.Kill();
+        old.Runtime.ExitAll();
+        RetiredHosts.Add(old);
+        var host = new Host(this, Hosts.Length + RetiredHosts.Count);
+        Hosts = Hosts.Replace(old, host);
+        return host;
+    }
+
     /// <summary>Nothing fails any more; what is wrong with clocks stays wrong.</summary>
     public void Heal()
     {
         Trace(() => $"the cluster is healed");
-        IsHealed = true;
+        (IsHealed, HealedAt) = (true, Hosts[0].Clock.Steady);
         World.Heal();
         _cut.Clear();
         foreach (var host in Hosts)

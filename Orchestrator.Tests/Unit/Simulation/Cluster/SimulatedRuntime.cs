@@ -49,7 +49,10 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
     public void ExitAll()
     {
         foreach (var container in Running.ToArray())
+        {
             container.Exit(137);
+            container.Interruption = TaskErrorKind.HostEvent;
+        }
     }
 
     public void Exit(Container container, int code)
@@ -139,6 +142,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         if (container.Runs)
             return;
         container.Starts++;
+        container.Interruption = null;
         (container.State, container.ExitCode, container.StartedAt) = (ContainerState.Running, null, host.Clock.GetUtcNow());
         cluster.Trace(() => $"{host.Id}: {container.TaskId} runs");
         cluster.Rules.Started(host, container);

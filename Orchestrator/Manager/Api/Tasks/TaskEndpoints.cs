@@ -2,15 +2,11 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
-using Orchestrator.Control.Safety;
-using Orchestrator.Control.Services;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Access;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
-using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Tasks;
 
@@ -52,25 +48,9 @@ internal sealed class TaskEndpoints(ApiContext context)
         return Respond.JsonAsync(http, new TaskMapper(state).Write(task), WireJson.Default.TaskDto);
     }
 
-    /// <summary>Like the deletion of a pod in Kubernetes, this ignores disruption budgets.</summary>
     private async Task ReplaceAsync(HttpContext http)
     {
-        var manager = context.RequireManager(http);
-        await manager.UntilAcceptedAsync(state =>
-        {
-            var task = Lookups.Task(state, http.RouteText("id"));
-            ServicePrivileges.RequireToEnter(manager, state, task);
-            if (Restarts.IsLast(state, task))
-                throw ApiException.Conflict($"task {state.NameOf(task)} has ended, and is not restarted");
-            if (task.Desired > TaskState.Complete)
-                return [];
-            var gate = new AvailabilityGate(state, manager.Time.GetUtcNow());
-            var permit = StopPermit.Request(gate, [task], StopCause.Deletion, out var waiting)
-                ?? throw ApiException.Conflict(
-                    $"{waiting}, and stopping task {state.NameOf(task)} could leave partial data: wait, or cancel the "
-                    + "restore with swarmnet volume backup --cancel", ErrorCodes.InUse);
-            return [Change.Update(permit.Evict(task, "deleted by a user"))];
-        }, http.RequestAborted);
+        await TaskWrites.ReplaceAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
 }

@@ -2,71 +2,147 @@ using System.Globalization;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Simulation.Raft;
+using static Orchestrator.Tests.Unit.Simulation.Cluster.Data.TaskFacts;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
-/// <summary>Voluntary stops stay within a service's budget.</summary>
+/// <summary>Voluntary stops stay within a service's budget, and take one member of a replica set at a time.</summary>
 internal sealed class AvailabilityChecker(DataScenario scenario)
 {
     private static readonly TimeSpan ClockError = TimeSpan.FromSeconds(5);
 
-    /// <summary>By task and version: the last state on which a stop of the task was decided.</summary>
-    private readonly Dictionary<(string Task, ulong Version), StateSnapshot> _decidedOn = [];
+    /// <summary>A member that is unready for longer does not block the others.</summary>
+    private static readonly TimeSpan MemberPatience = TimeSpan.FromMinutes(10);
 
-    public void Proposed(StateSnapshot state, Transaction transaction)
-    {
-        foreach (var change in transaction.Changes)
-            if (change is { BasedOn: > 0, Value: ServiceTask task } && IsToldToStop(task))
-                _decidedOn[(task.Key, change.BasedOn)] = state;
-    }
+    /// <summary>As in Kubernetes, the deletion of a pod ignores budgets.</summary>
+    private readonly HashSet<TaskId> _deleted = [];
+
+    /// <summary>By member: when it last had a ready task. Without the members that crash soon after their start.</summary>
+    private readonly Dictionary<ServiceId, DateTimeOffset> _readyAt = [];
+
+    public void Deleting(TaskId pod) => _deleted.Add(pod);
 
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
+        foreach (var member in MembersIn(before).Where(member => HasReadyTask(before, member)))
+            _readyAt[member.Id] = scenario.Now;
         foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
-            if (IsReady(before, old) && IsToldToStop(task) && after.Service(task.ServiceId) is { } service)
-                CheckStop(_decidedOn[(old.Key, old.Meta.Version)], after, service, task);
+        {
+            if (!old.Status.State.IsTerminal() && task.Status.Container?.ExitCode == 1
+                && !(scenario.Now - task.RunningSince >= Defaults.StableRun + ClockError))
+                _readyAt.Remove(task.ServiceId);
+            if (!IsReady(before, old) || !IsToldToStop(task) || after.Service(task.ServiceId) is not { } service)
+                continue;
+            var stop = new Stop(scenario.DecidedOn(Table.Tasks, old), after, service, task);
+            if (_deleted.Contains(task.Id))
+                scenario.Count(Effect.PodDeleted);
+            if (!IsVoluntary(stop))
+                continue;
+            if (Specs.Members.Contains(service.Spec.Name))
+                CheckMember(stop);
+            else if (BudgetFor(stop) is not { } budget)
+                continue;
+            else if (service.Spec.Mode.IsPerNode)
+                CheckGlobal(stop, budget);
+            else
+                CheckReplicated(stop, budget);
+        }
     }
 
-    private static bool IsToldToStop(ServiceTask task) =>
-        task.Desired > TaskState.Complete || task.Eviction is { Gentle: false } || task.Suspension is not null;
+    private static IEnumerable<Service> MembersIn(StateSnapshot state) =>
+        state.Services.Values.Where(service => Specs.Members.Contains(service.Spec.Name));
 
-    private static bool IsReady(StateSnapshot state, ServiceTask task) =>
-        task is { Run: 0, Status: { State: TaskState.Running, Error: "" } } && !IsToldToStop(task)
-        && state.Node(task.NodeId!.Value)!.IsReady;
+    private static bool HasReadyTask(StateSnapshot state, Service service) =>
+        state.TasksOf(service.Id).Values.Any(task => IsReady(state, task));
 
-    private void CheckStop(StateSnapshot decidedOn, StateSnapshot after, Service service, ServiceTask task)
+    private bool IsVoluntary(Stop stop)
     {
+        var task = stop.Task;
         // Scaling down removes a slot, and the task of a lost node is not stopped voluntarily.
-        if (task.Desired == TaskState.Remove || !IsReady(decidedOn, decidedOn.Task(task.Id)!)
-            || BudgetFor(after, service, task) is not { } budget)
-            return;
-        // A decision cannot know of a later failure, but it must conflict with a later voluntary stop.
-        var ready = after.TasksOf(service.Id).Values
-            .Where(other => IsReady(after, other)
-                || (!IsToldToStop(other) && decidedOn.Task(other.Id) is { } known && IsReady(decidedOn, known)))
-            .Select(other => other.Slot).ToHashSet();
-        var replicas = (int)Math.Min(after.ReplicasOf(service), decidedOn.ReplicasOf(decidedOn.Service(service.Id)!));
+        if (task.Desired == TaskState.Remove || !IsReady(stop.DecidedOn, stop.DecidedOn.Task(task.Id)!))
+            return false;
+        // A restored state may list a task on a copy that was replaced since.
+        return !_deleted.Contains(task.Id)
+            && task.Eviction?.Cause is not (StopCause.OutdatedCopy or StopCause.MemoryPressure);
+    }
+
+    private static void CheckReplicated(Stop stop, int budget)
+    {
+        var (ready, decidedOn) = (stop.ReadyPlacesOf(stop.Service), stop.DecidedOn);
+        var replicas = (int)Math.Min(
+            stop.After.ReplicasOf(stop.Service), decidedOn.ReplicasOf(decidedOn.Service(stop.Service.Id)!));
         SafetyViolation.Unless(
-            ready.Contains(task.Slot) || replicas - ready.Count <= budget, "voluntary stops stay within the budget",
-            () => $"{after.NameOf(task)} ({task.Id}) is stopped, which leaves {ready.Count} of {replicas} replicas "
-                + $"ready with a budget of {budget}");
+            ready.Contains(stop.Task.Place) || replicas - ready.Count <= budget,
+            "voluntary stops stay within the budget",
+            () => $"{stop}, which leaves {ready.Count} of {replicas} replicas ready with a budget of {budget}");
+    }
+
+    /// <summary>A node that the service no longer wants is not missed, but the service must stay available.</summary>
+    private static void CheckGlobal(Stop stop, int budget)
+    {
+        if (stop.IsOnDrainedNode)
+            return;
+        var (ready, spec) = (stop.ReadyPlacesOf(stop.Service), stop.DecidedOn.Service(stop.Service.Id)!.Spec);
+        var missing = stop.DecidedOn.TasksOf(stop.Service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete && !ready.Contains(task.Place)
+                && stop.DecidedOn.Node(task.OnlyNode!.Value) is { Spec.Availability: Availability.Active } node
+                && Satisfies(node, spec))
+            .Select(task => task.Place).ToHashSet();
+        var isExcluded = !Satisfies(stop.Node, spec);
+        SafetyViolation.Unless(
+            isExcluded ? ready.Count > 0 : !missing.Contains(stop.Task.Place) || missing.Count <= budget,
+            "a global service stays available",
+            () => $"{stop}, which leaves {ready.Count} tasks ready and {missing.Count} missing with a budget of {budget}");
+    }
+
+    private void CheckMember(Stop stop)
+    {
+        if (IsRestored(stop))
+            return;
+        scenario.Count(Effect.MemberStopped);
+        // A member of the same drained node cannot return before the drain has ended.
+        var missing = MembersIn(stop.After).FirstOrDefault(other => other.Id != stop.Service.Id
+            && stop.ReadyPlacesOf(other).Count == 0 && _readyAt.TryGetValue(other.Id, out var readyAt)
+            && scenario.Now - readyAt < MemberPatience - ClockError && stop.DecidedOn.Service(other.Id) is not null
+            && !(stop.IsOnDrainedNode && stop.DecidedOn.TasksOn(stop.Node.Id).Values.Any(one => one.ServiceId == other.Id)));
+        SafetyViolation.Unless(
+            missing is null, "members stop one at a time", () => $"{stop} while {missing!.Spec.Name} is not ready");
     }
 
     /// <returns>null if nothing limits this stop</returns>
-    private int? BudgetFor(StateSnapshot state, Service service, ServiceTask task)
+    private int? BudgetFor(Stop stop)
     {
-        var volumes = Specs.VolumesOf(state.SpecOf(task), task.Slot).ToArray();
-        var copies = state.VolumesOn(task.NodeId!.Value).Where(copy => volumes.Contains(copy.Name)).ToArray();
-        if (volumes.Length == 0 && task.Eviction is { Drains: true } drain
+        if (!stop.Volumes.Any() && stop.IsOnDrainedNode && stop.Task.Eviction is { } drain
             && scenario.Now - drain.At >= Defaults.DrainDeadline - ClockError)
             return null;
-        // A restored state may list a task on a copy that was replaced since.
-        if (task.Eviction?.Reason.EndsWith("has a newer copy", StringComparison.Ordinal) == true)
-            return null;
-        if (service.Spec.Labels.TryGetValue(ServiceOptions.MaxUnavailable.Label, out var budget))
+        if (stop.Service.Spec.Labels.TryGetValue(ServiceOptions.MaxUnavailable.Label, out var budget))
             return int.Parse(budget, CultureInfo.InvariantCulture);
-        var isBackupOrMove = copies.Any(copy => copy.Hold is { StopsTasks: true } hold
-            && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is not { IsRestore: true });
-        return isBackupOrMove ? 1 : null;
+        return stop.Holds.Any() && !IsRestored(stop) ? 1 : null;
+    }
+
+    private static bool IsRestored(Stop stop) => stop.Holds.Any(
+        hold => stop.After.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsRestore: true });
+
+    private sealed record Stop(StateSnapshot DecidedOn, StateSnapshot After, Service Service, ServiceTask Task)
+    {
+        public Node Node => DecidedOn.Node(Task.NodeId!.Value)!;
+
+        public bool IsOnDrainedNode => Node.Spec.Availability == Availability.Drain;
+
+        public IEnumerable<string> Volumes => Specs.VolumesOf(After.SpecOf(Task), Task.Slot);
+
+        public IEnumerable<VolumeHold> Holds => After.VolumesOn(Node.Id)
+            .Where(copy => Volumes.Contains(copy.Name) && copy.Hold is { StopsTasks: true }).Select(copy => copy.Hold!);
+
+        /// <summary>A decision cannot know of a later failure, but it must conflict with a later voluntary stop.</summary>
+        public HashSet<TaskSlot> ReadyPlacesOf(Service service) =>
+        [
+            .. from task in After.TasksOf(service.Id).Values
+               where IsReady(After, task)
+                   || (!IsToldToStop(task) && DecidedOn.Task(task.Id) is { } known && IsReady(DecidedOn, known))
+               select task.Place,
+        ];
+
+        public override string ToString() => $"{After.NameOf(Task)} ({Task.Id}) is stopped ({Task.Eviction?.Reason})";
     }
 }

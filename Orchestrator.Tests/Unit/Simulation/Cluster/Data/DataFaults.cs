@@ -21,7 +21,7 @@ internal sealed class DataFaults(DataScenario scenario)
 
     public void Begin()
     {
-        if (scenario.OneIn(2))
+        if (scenario.Has(Operation.RestoreCluster))
             scenario.Later(10, 120, BackUpCluster);
         Continue();
     }
@@ -40,10 +40,37 @@ internal sealed class DataFaults(DataScenario scenario)
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
         foreach (var (old, node) in StateChanges.Updated(before.Nodes, after.Nodes))
-            if (node.IsDown && !old.IsDown)
+            if (node.IsDown && !old.IsDown && scenario.Has(Operation.Restore))
                 foreach (var copy in after.VolumesOn(node.Id).Where(copy => copy.IsActive))
                     if (copy.PlainName == Specs.DumpedVolume || scenario.OneIn(4))
                         scenario.Later(0, 2, () => new VolumeCommands(scenario, copy.Name).Restore(node: null));
+    }
+
+    /// <summary>Sometimes several times in a row, so that it would use up all restart attempts.</summary>
+    public void Reboot(Host host)
+    {
+        PowerOff(host, scenario.Seconds(1, 10));
+        if (!scenario.OneIn(3))
+            scenario.Later(25, 40, () => Reboot(host));
+    }
+
+    public void PowerOff(Host host, TimeSpan duration)
+    {
+        Impair(host, duration);
+        scenario.Stops.Rebooting(host);
+        Cluster.Mishaps.KillFor(host, duration);
+        host.Runtime.ExitAll();
+    }
+
+    /// <summary>Other processes leave so little memory that the eviction of one task would help.</summary>
+    public void FillMemory(Host host)
+    {
+        Cluster.Trace(() => $"{host.Id} is short of memory");
+        var names = host.Runtime.Running.Select(container => container.Assignment.ServiceName).ToArray();
+        if (names.Contains(Specs.Proxy))
+            scenario.Count(Effect.BoundPathUnderPressure);
+        Cluster.Usage.Others[host.Id] = new(0, Host.Memory - names.Sum(name => Specs.LoadOf(name).Memory), 0, 0);
+        Cluster.After(scenario.Seconds(5, 30), () => Cluster.Usage.Others.Remove(host.Id));
     }
 
     /// <summary>Makes the objects the first entry of the managers' log.</summary>
@@ -77,16 +104,14 @@ internal sealed class DataFaults(DataScenario scenario)
                 Cluster.Mishaps.KillFor(host, duration);
                 break;
             case 3:
-                Impair(host, duration);
-                Cluster.Mishaps.KillFor(host, duration);
-                host.Runtime.ExitAll();
+                PowerOff(host, duration);
                 break;
             case 4:
                 Impair(host, duration);
                 host.Runtime.HangFor(duration);
                 break;
-            case 5 when host.Runtime.Running.Any():
-                host.Runtime.Exit(scenario.Any([.. host.Runtime.Running]), 1);
+            case 5 when host.Runtime.Running.Where(one => one.Assignment.ServiceName != Specs.Worker).ToArray() is [_, ..] running:
+                host.Runtime.Exit(scenario.Any(running), 1);
                 break;
             case 6:
                 StopManagers();

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
-/// <summary>Overlapping operations on services with data, under faults. <c>SEED=n</c> runs one seed.</summary>
+/// <summary>
+/// Overlapping operations on services with data, under faults. <c>SEED=n</c> runs one seed, and <c>SEEDS=count</c>
+/// adds the following ones. A seed changes with the product, so each finding has a test of its own.
+/// </summary>
 public sealed class DataSimulationTests
 {
     private const int Hosts = 4;
@@ -13,9 +16,9 @@ public sealed class DataSimulationTests
     [Test]
     public void No_operation_loses_data_or_takes_a_replicated_service_down()
     {
-        if (Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } seed)
+        if (NumberIn("SEED") is { } first)
         {
-            Run([int.Parse(seed, CultureInfo.InvariantCulture)]);
+            Run(Enumerable.Range(first, NumberIn("SEEDS") ?? 1));
             return;
         }
         var missing = Enum.GetValues<Effect>().Except(Run(Enumerable.Range(1, Seeds))).ToHashSet();
@@ -24,13 +27,6 @@ public sealed class DataSimulationTests
             missing.ExceptWith(Run([next]));
         Assert.That(missing, Is.Empty, "effects that no seed reached");
     }
-
-    /// <summary>
-    /// Volumes of one task that were saved or moved apart; and, after a cluster restore, an empty copy that outranked
-    /// the data, a second writer, a task that was never reported and a reset that was undone.
-    /// </summary>
-    [Test]
-    public void Seeds_that_found_faults_pass() => Run([21, 28, 53, 54, 64, 162, 212]);
 
     [Test]
     public void A_seed_repeats_exactly()
@@ -43,13 +39,24 @@ public sealed class DataSimulationTests
     public void No_seed_of_many_breaks_a_rule([Range(0, 3)] int hundred) =>
         Run(Enumerable.Range((hundred * 100) + 1, 100));
 
+    private static int? NumberIn(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+        ? int.Parse(text, CultureInfo.InvariantCulture)
+        : null;
+
+    /// <summary>Reports each failing seed in one line, and the events of the first.</summary>
     private static List<Effect> Run(IEnumerable<int> seeds)
     {
         var effects = new List<Effect>();
+        var failures = new List<string>();
         foreach (var seed in seeds)
             if (ClusterSimulation.Failure(seed, cluster => _ = new DataScenario(cluster, effects), Hosts) is { } text)
-                Assert.Fail(text);
+            {
+                TestContext.Progress.WriteLine(text[..text.IndexOf('\n', StringComparison.Ordinal)]);
+                failures.Add(text);
+            }
         TestContext.Out.WriteLine(string.Join(", ", effects.Order().CountBy(effect => effect)));
+        if (failures.Count > 0)
+            Assert.Fail($"{failures.Count} seeds failed. The first is {failures[0]}");
         return effects;
     }
 }

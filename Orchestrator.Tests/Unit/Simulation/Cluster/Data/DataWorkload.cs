@@ -3,7 +3,6 @@ using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Names;
-using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
@@ -12,12 +11,21 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 {
     private const string Blue = "blue";
 
-    /// <summary>Both namespaces have a wiki, so that equal names meet in engines and in the repository.</summary>
-    private readonly (string Space, string Name)[] _services =
+    /// <summary>An operation is drawn as often as it is listed.</summary>
+    private static readonly ImmutableArray<Operation> Frequent =
     [
-        .. Specs.Services.Select(name => (scenario.Any(["", Blue]), name))
-            .Union([("", Specs.Wiki), (Blue, Specs.Wiki)]),
+        Operation.BackUp, Operation.BackUp, Operation.BackUp, Operation.Move, Operation.Move, Operation.Restore,
+        Operation.Restore, Operation.Reset, Operation.RemoveVolume, Operation.Deploy, Operation.Deploy, Operation.Push,
+        Operation.CleanUp, Operation.Constrain, Operation.Constrain, Operation.Drain, Operation.Activate,
     ];
+
+    private readonly Operation[] _operations =
+    [
+        .. Enum.GetValues<Operation>().Concat(Frequent).Where(scenario.Has)
+            .Where(operation => operation is not (Operation.UsePullSecrets or Operation.RestoreCluster)),
+    ];
+
+    private readonly (string Space, string Name)[] _services = ChooseServices(scenario);
 
     private readonly Dictionary<string, ServiceCommands> _teams = new(StringComparer.Ordinal)
     {
@@ -41,10 +49,13 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             Cluster.World.Heal();
         scenario.Faults.Load(
         [
-            new Core.Model.Cluster { Id = new ClusterId("simulated"), CaKey = "key" },
+            new Core.Model.Cluster
+            {
+                Id = new ClusterId("simulated"), CaKey = "key",
+                Spec = new() { Labels = StringMap.Empty.Add(LabelNames.MemoryEviction, "true") },
+            },
             new ClusterNamespace { Name = Blue },
-            .. Cluster.Hosts.Select(host =>
-                NodeChanges.Joined(host.Id, NodeRole.Worker, new() { Hostname = host.Id.Value }, scenario.Now)),
+            .. Cluster.Hosts.Select(scenario.Nodes.Joined),
         ]);
         SetUp();
     }
@@ -52,7 +63,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     /// <summary>Repairs what the users broke, and then restores every volume that has a successful backup.</summary>
     public bool HaveSaidAll()
     {
-        Cluster.Usage.Set(Specs.Web, new());
+        Cluster.Usage.Set(Specs.Web, Specs.LoadOf(Specs.Web));
         if (MissingSetup().Concat(Repairs()).FirstOrDefault() is { } request)
         {
             request();
@@ -65,6 +76,38 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             return true;
         new VolumeCommands(scenario, volume).Restore(node: null);
         return false;
+    }
+
+    /// <summary>Random requests would seldom hit the few seconds of a load.</summary>
+    public void DumpIsLoading(ServiceTask task)
+    {
+        var operation = scenario.Any([Operation.DeletePod, Operation.RemoveLabel, Operation.Constrain, Operation.Drain]);
+        if (Cluster.IsHealed || !scenario.Has(operation))
+            return;
+        var (spec, host) = (State.SpecOf(task), scenario.HostOf(task.NodeId!.Value));
+        scenario.Count(Effect.RequestDuringLoad);
+        scenario.Later(0, 2, () =>
+        {
+            switch (operation)
+            {
+                case Operation.DeletePod: _teams[spec.Namespace].DeletePod(task); break;
+                case Operation.Constrain: _teams[spec.Namespace].Constrain(spec.Name, Specs.NotOn(host.Id)); break;
+                default: UseCluster(operation, host); break;
+            }
+        });
+    }
+
+    /// <summary>Both namespaces have a wiki or none, so that equal names meet in engines and in the repository.</summary>
+    private static (string Space, string Name)[] ChooseServices(DataScenario scenario)
+    {
+        List<(string Space, string Name)> services = [];
+        while (services.Count < 2)
+            services = [.. Specs.Services.Where(_ => scenario.OneIn(2)).Select(name => (scenario.Any(["", Blue]), name))];
+        if (services.Exists(service => service.Name == Specs.Wiki))
+            services.AddRange([("", Specs.Wiki), (Blue, Specs.Wiki)]);
+        if (scenario.OneIn(3))
+            services.AddRange(Specs.Members.Select(name => ("", name)));
+        return [.. services.Distinct()];
     }
 
     private void SetUp() => Cluster.After(TimeSpan.FromSeconds(5), () =>
@@ -86,11 +129,11 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         {
             if (State.In(space).SecretNamed(Specs.RepositorySecret) is null)
                 yield return team.CreateRepositorySecret;
-            foreach (var volume in Specs.Policies)
+            foreach (var volume in _services.Where(one => one.Space == space).SelectMany(one => Specs.PoliciesOf(one.Name)))
                 if (!policies.TryGetValue(BackupPolicy.KeyOf(space, volume), out var policy)
                     || (Cluster.IsHealed && policy.Schedule.Length > 0))
                     yield return () => new VolumeCommands(scenario, EngineNames.Of(space, volume))
-                        .SetPolicy(isScheduled: !Cluster.IsHealed && !scenario.OneIn(3));
+                        .SetPolicy(isScheduled: !Cluster.IsHealed && scenario.Has(Operation.BackUp) && !scenario.OneIn(3));
         }
         foreach (var (space, name) in _services)
             if (State.In(space).ServiceNamed(name) is null)
@@ -99,60 +142,59 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 
     private IEnumerable<Action> Repairs()
     {
-        foreach (var node in State.Nodes.Values.Where(node => node.Spec.Availability != Availability.Active))
-            yield return () => SetAvailability(node.Id, Availability.Active);
-        // A restored state lists the volumes that users have reset or removed since.
-        foreach (var copy in State.Volumes.Values.Where(copy => copy is { IsActive: true, IsCreated: true }))
-            if (scenario.Writes.MayBeEmpty(copy.Name)
-                && scenario.HostOf(copy.NodeId).Storage!.Find(VolumeReference.To(copy)) is null)
+        foreach (var repair in scenario.Nodes.Repairs())
+            yield return repair;
+        // A restored state lists the volumes that users have reset or removed since. A removed node's data is given up.
+        foreach (var copy in State.Volumes.Values.Where(copy => copy.IsActive))
+            if (State.Node(copy.NodeId) is null || (copy.IsCreated && scenario.Writes.MayBeEmpty(copy.Name)
+                && scenario.HostOf(copy.NodeId).Storage!.Find(VolumeReference.To(copy)) is null))
                 yield return new VolumeCommands(scenario, copy.Name).Reset;
-            else if (IsSupersededWithoutSuccessor(copy))
-                yield return () => new VolumeCommands(scenario, copy.Name).Select(copy);
         foreach (var service in State.Services.Values)
         {
-            var image = Specs.GoodImageOf(service.Spec.Name);
-            if (service.Spec.Template.Container.Image != image || service.UpdateStatus is { IsPaused: true })
-                yield return () => _teams[service.Namespace].Deploy(service.Spec.Name, image);
+            var (spec, team) = (service.Spec, _teams[service.Namespace]);
+            if (spec.Template.Placement?.Constraints is [not Specs.InZone])
+                yield return () => team.Constrain(spec.Name, Specs.InZone);
+            var image = Specs.GoodImageOf(spec.Name);
+            if (spec.Template.Container.Image != image || service.UpdateStatus is { IsPaused: true })
+                yield return () => team.Deploy(spec.Name, image);
         }
     }
 
-    /// <summary>The managers were lost when only the source of a move had learned of the switch.</summary>
-    private bool IsSupersededWithoutSuccessor(Volume copy) =>
-        VolumeReference.To(copy).IsSuperseded(State.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName))
-        && !Cluster.Hosts.SelectMany(host => host.Storage!.Volumes.Values)
-            .Any(volume => volume.Name == copy.Name && volume.Entry.Identity is { IsStale: false });
-
     private void Continue() => scenario.Later(0, _longestPause, () =>
     {
-        switch (Cluster.Random.Next(10))
-        {
-            case < 5: UseVolume(); break;
-            case < 8: UseService(); break;
-            default: UseCluster(); break;
-        }
+        var operation = scenario.Any(_operations);
+        if (operation < Operation.Deploy)
+            UseVolume(operation);
+        else if (operation < Operation.Drain)
+            UseService(operation);
+        else
+            UseCluster(operation, AnyHost);
         Continue();
     });
 
-    private void UseVolume()
+    private void UseVolume(Operation operation)
     {
-        if (State.Volumes.IsEmpty)
+        string[] names = operation == Operation.Restore && !scenario.OneIn(4)
+            ? [.. scenario.Restic.Stored.Select(snapshot => snapshot.Volume)]
+            : [.. State.Volumes.Values.Select(copy => copy.Name)];
+        if (names.Length == 0)
             return;
-        var volume = new VolumeCommands(scenario, scenario.Any([.. State.Volumes.Values]).Name);
+        var volume = new VolumeCommands(scenario, scenario.Any(names));
         volume.Read();
-        switch (Cluster.Random.Next(16))
+        switch (operation)
         {
-            case < 4: volume.BackUp(); break;
-            case < 7: volume.Move(AnyHost); break;
-            case < 9: volume.Restore(scenario.OneIn(2) ? AnyHost : null); break;
-            case < 11: volume.Reset(); break;
-            case < 13: volume.Remove(); break;
-            case 13: volume.RemoveStale(); break;
-            case 14: volume.RemoveInEngines(); break;
+            case Operation.BackUp: volume.BackUp(); break;
+            case Operation.Move: volume.Move(AnyHost); break;
+            case Operation.Restore: volume.Restore(scenario.OneIn(2) ? AnyHost : null); break;
+            case Operation.Reset: volume.Reset(); break;
+            case Operation.RemoveVolume: volume.Remove(); break;
+            case Operation.RemoveStale: volume.RemoveStale(); break;
+            case Operation.RemoveInEngines: volume.RemoveInEngines(); break;
             default: volume.Cancel(); break;
         }
     }
 
-    private void UseService()
+    private void UseService(Operation operation)
     {
         var (space, name) = scenario.Any(_services);
         var team = _teams[space];
@@ -161,20 +203,37 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             team.Deploy(name, Specs.GoodImageOf(name));
             return;
         }
-        var bad = name == Specs.Web ? Images.ServesErrors : Images.Fails;
-        var image = name != Specs.Report && scenario.OneIn(3) ? bad : Specs.GoodImageOf(name);
-        switch (Cluster.Random.Next(9))
+        var image = scenario.OneIn(3) ? Specs.BadImageOf(name) : Specs.GoodImageOf(name);
+        switch (operation)
         {
-            case < 2: team.Deploy(name, image); break;
-            case < 5:
+            case Operation.Deploy or Operation.Push when Specs.Members.Contains(name):
+                foreach (var member in Specs.Members)
+                    team.Deploy(member, image);
+                break;
+            case Operation.Deploy: team.Deploy(name, image); break;
+            case Operation.Push:
                 team.PushAndDeploy(name, image);
-                if (scenario.OneIn(3))
+                if (scenario.Has(Operation.PruneImages) && scenario.OneIn(3))
                     scenario.Later(0, 2, PruneImages);
                 break;
-            case < 7: team.CleanUp(); break;
-            case 7: team.RollBack(service); break;
+            case Operation.CleanUp: team.CleanUp(); break;
+            case Operation.RollBack: team.RollBack(service); break;
+            case Operation.Constrain: Constrain(team, name); break;
+            case Operation.DeletePod:
+                if (State.TasksOf(service.Id).Values.Where(task => !task.Status.State.IsTerminal()).ToArray() is [_, ..] pods)
+                    team.DeletePod(scenario.Any(pods));
+                break;
             default: StartOver(team, service.Spec); break;
         }
+    }
+
+    /// <summary>The user notices a mistake after some time.</summary>
+    private void Constrain(ServiceCommands team, string name)
+    {
+        var constraint = scenario.Any([null, Specs.InZone, Specs.Mistyped, Specs.NotOn(AnyHost.Id)]);
+        team.Constrain(name, constraint);
+        if (constraint is not (null or Specs.InZone))
+            scenario.Later(20, 120, () => team.Constrain(name, Specs.InZone));
     }
 
     /// <summary>Removes a service, empties one of its volumes, deploys it again and backs that volume up.</summary>
@@ -189,35 +248,27 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         scenario.Later(30, 50, volume.BackUp);
     }
 
-    private void UseCluster()
+    private void UseCluster(Operation operation, Host host)
     {
-        var host = AnyHost;
-        switch (Cluster.Random.Next(7))
+        switch (operation)
         {
-            case < 2:
-                SetAvailability(host.Id, Availability.Drain);
-                scenario.Later(10, 100, () => SetAvailability(host.Id, Availability.Active));
+            case Operation.Drain: scenario.Nodes.DrainForSomeTime(host); break;
+            case Operation.RemoveLabel: scenario.Nodes.RemoveLabelForSomeTime(host); break;
+            // The first host has the project folder.
+            case Operation.RemoveNode when host != Cluster.Hosts[0]: scenario.Nodes.Remove(host); break;
+            case Operation.Rebalance: Rebalance(); break;
+            case Operation.PruneImages: PruneImages(); break;
+            case Operation.ChangeLoad:
+                Cluster.Usage.Set(Specs.Web, Specs.LoadOf(Specs.Web) with { Cpu = scenario.Any([0, 3]) });
                 break;
-            case 2: Rebalance(); break;
-            case 3: PruneImages(); break;
-            case 4: Cluster.Usage.Set(Specs.Web, new(Cpu: scenario.Any([0, 3]))); break;
+            case Operation.FillMemory: scenario.Faults.FillMemory(host); break;
+            case Operation.Reboot: scenario.Faults.Reboot(host); break;
             default:
                 foreach (var site in State.Services.Values.Where(service => service.Spec.Name == Specs.Site))
                     host.Agent?.TrySay(new ActivationRequest { Services = [site.Id] });
                 break;
         }
     }
-
-    private void SetAvailability(NodeId id, Availability availability) =>
-        scenario.Api.Write("", $"node update --availability {availability} {id}", manager =>
-        {
-            var node = manager.State.Node(id)!;
-            var labels = availability == Availability.Drain && scenario.OneIn(2)
-                ? StringMap.Empty.Add(LabelNames.MoveVolumes, manager.Ids.Next())
-                : StringMap.Empty;
-            var spec = node.Spec with { Availability = availability, Labels = labels };
-            return [Change.Update(node with { Spec = spec })];
-        });
 
     private void Rebalance() => scenario.Api.Write("", "rebalance", manager =>
     {

@@ -9,4 +9,7 @@ internal enum Effect
     Update, Rollback, CanaryPromoted, CanaryRolledBack, Drain, Rebalance, ScaledUp, ScaledDown, Idle, Activated,
     ImageCopied, ImagePruned, SecretRemoved, ConfigRemoved, NetworkRemoved, RemovalRefused,
     ResumedWithoutManagers, HandedOverWithoutManagers, ClusterRestored, RestoredStateHadOldCopy,
+    GlobalUpdate, ConstraintApplied, MistypedConstraint, MovedByLabel, PodDeleted, PullSecretRemoved,
+    NodeRemoved, NodeHadData, MemoryEviction, BoundPathUnderPressure, RestartedAfterReboot, MemberStopped,
+    RequestDuringLoad,
 }

@@ -13,19 +13,35 @@ internal sealed class EffectObserver(DataScenario scenario)
             if (!old.IsOver && move.Phase == VolumeMovePhase.Completed)
                 scenario.Count(move.Drain.Length > 0 ? Effect.MoveByDrain : Effect.Move);
         foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
-            if (old.Desired == TaskState.Running && task is { Desired: TaskState.Shutdown, Eviction.Gentle: true })
-                scenario.Count(task.Eviction.Drains ? Effect.Drain : Effect.Rebalance);
+            if (old.Desired == TaskState.Running && task.Desired == TaskState.Shutdown)
+                CountStop(after, task);
         foreach (var (old, service) in StateChanges.Updated(before.Services, after.Services))
-            CountUpdate(old.UpdateStatus, service.UpdateStatus);
+            CountUpdate(old.UpdateStatus, service);
         foreach (var service in after.Services.Values)
             if (ReferenceEquals(before.Service(service.Id), service))
                 CountScaling(before.ReplicasOf(service), after.ReplicasOf(service));
     }
 
-    private void CountUpdate(UpdateStatus? old, UpdateStatus? status)
+    private void CountStop(StateSnapshot state, ServiceTask task)
     {
-        if (status is null || old?.State == status.State)
+        if (task.NodeId is not { } id || state.Node(id) is not { } node || state.Service(task.ServiceId) is not { } service)
             return;
+        if (!TaskFacts.Satisfies(node, state.SpecOf(task)))
+            scenario.Count(Effect.MovedByLabel);
+        else if (!TaskFacts.Satisfies(node, service.Spec))
+            scenario.Count(Effect.ConstraintApplied);
+        else if (task.Eviction is { Gentle: true })
+            scenario.Count(task.Eviction.Drains ? Effect.Drain : Effect.Rebalance);
+    }
+
+    private void CountUpdate(UpdateStatus? old, Service service)
+    {
+        if (service.Spec.Template.Placement?.Constraints is [Specs.Mistyped])
+            scenario.Count(Effect.MistypedConstraint);
+        if (service.UpdateStatus is not { } status || old?.State == status.State)
+            return;
+        if (status.State == UpdateState.Completed && service.Spec.Mode.IsPerNode)
+            scenario.Count(Effect.GlobalUpdate);
         var isCanary = status.Message.Contains("canary", StringComparison.Ordinal);
         if (status.State == UpdateState.Completed)
             scenario.Count(isCanary ? Effect.CanaryPromoted : Effect.Update);

@@ -48,7 +48,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 
     public DiskVolume[] VolumesOf(Container container) =>
     [
-        .. container.Assignment.Template.Container.Mounts
+        .. Specs.VolumeMountsOf(container.Assignment.Template)
             .Select(mount => _volumes.GetValueOrDefault(EngineNameOf(container.Assignment, mount)))
             .OfType<DiskVolume>(),
     ];
@@ -62,7 +62,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
                 _rejectedImages.Remove(image) ? RuntimeFailure.Rejected : RuntimeFailure.NotYet, $"no image {image}");
         if (task.RequiredVolumes.FirstOrDefault(volume => Find(volume) is null) is { } missing)
             throw new RuntimeException(RuntimeFailure.NotYet, $"volume {missing.EngineName} is missing");
-        foreach (var mount in task.Template.Container.Mounts)
+        foreach (var mount in Specs.VolumeMountsOf(task.Template))
             CreateIfMissing(
                 Specs.VolumeOf(task.Namespace, mount, task.Slot), EngineNameOf(task, mount),
                 mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId) ?? "");

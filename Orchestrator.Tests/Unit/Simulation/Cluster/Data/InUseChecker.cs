@@ -1,5 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
@@ -27,7 +28,12 @@ internal sealed class InUseChecker(DataScenario scenario)
         foreach (var secret in StateChanges.Deleted(before.Secrets, after.Secrets))
         {
             RequireUnused($"secret {secret.Name}", spec => Names(spec.Template.Container.Secrets, secret));
-            scenario.Count(Effect.SecretRemoved);
+            // A service may name a pull secret that does not exist, so a deployment during the request counts as later.
+            var decidedOn = scenario.DecidedOn(Table.Secrets, secret);
+            RequireUnused($"pull secret {secret.Name}", spec => PullsWith(spec, secret)
+                && decidedOn.Revisions.Values.Any(known => PullsWith(known.Spec, secret)));
+            var isLogin = secret.Name.StartsWith("pull-", StringComparison.Ordinal);
+            scenario.Count(isLogin ? Effect.PullSecretRemoved : Effect.SecretRemoved);
         }
         foreach (var config in StateChanges.Deleted(before.Configs, after.Configs))
         {
@@ -57,6 +63,24 @@ internal sealed class InUseChecker(DataScenario scenario)
         SafetyViolation.Unless(user is null, Rule, () => $"revision {user!.Key} needs image {image}");
         scenario.Count(Effect.ImagePruned);
     }
+
+    /// <param name="listed">the volumes of which the manager has warned</param>
+    public void RemovingNode(Host host, IReadOnlyList<string> listed)
+    {
+        var stored = scenario.State.VolumesOn(host.Id).Where(copy => copy.IsActive).Select(copy => copy.EngineName);
+        foreach (var volume in host.Storage!.Volumes.Values.IntersectBy(stored, volume => volume.Entry.Name))
+        {
+            if (volume.Content != scenario.Writes.ExpectedIn(volume.Name))
+                continue;
+            scenario.Count(Effect.NodeHadData);
+            var shown = Namespaces.Qualify(EngineNames.NamespaceOf(volume.Name), EngineNames.Plain(volume.Name));
+            SafetyViolation.Unless(listed.Contains(shown), "the manager warns before a node with data is removed", () => $"{volume}");
+        }
+    }
+
+    private static bool PullsWith(ServiceSpec spec, Secret secret) =>
+        spec.Namespace == secret.Namespace
+        && spec.Labels.GetValueOrDefault(WorkloadLabels.PullSecrets, "").Split(',').Contains(secret.Name);
 
     private static bool Names(ImmutableArray<FileReference> files, TaskFile file) =>
         files.Any(one => one.Id == file.Id);

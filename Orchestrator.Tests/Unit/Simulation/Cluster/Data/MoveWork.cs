@@ -16,7 +16,7 @@ internal sealed class MoveWork(DataScenario scenario, Office office)
         foreach (var id in office.State.All(StoredKinds.VolumeMoves).Keys)
             _round.Enqueue(() => Step(office.State.All(StoredKinds.VolumeMoves)[id]));
         foreach (var node in office.State.Nodes.Values.Where(node => Draining.MoveRequestOf(node) is not null))
-            _round.Enqueue(() => Drain(office.State.Node(node.Id)!));
+            _round.Enqueue(() => Drain(node.Id));
         Continue();
     });
 
@@ -28,8 +28,9 @@ internal sealed class MoveWork(DataScenario scenario, Office office)
             Schedule();
     }
 
-    private void Drain(Node node) =>
-        office.Write(DrainMoves.Next(office.State, node, scenario.Cluster.Ids.Next(), office.Now), _ => Continue());
+    private void Drain(NodeId id) => office.Write(
+        office.State.Node(id) is { } node ? DrainMoves.Next(office.State, node, scenario.Cluster.Ids.Next(), office.Now) : [],
+        _ => Continue());
 
     private void Step(VolumeMove move)
     {

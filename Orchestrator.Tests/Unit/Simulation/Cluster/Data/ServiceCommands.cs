@@ -1,10 +1,14 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.Services;
+using Orchestrator.Manager.Api.Tasks;
+using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
@@ -32,6 +36,13 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
         {
             Template = spec.Template with { Container = container, Networks = [new() { Network = fresh }] },
         };
+        if (scenario.Has(Operation.UsePullSecrets))
+        {
+            var login = await CreateFileAsync(manager, FileKind.Secret, $"pull-{fresh}");
+            spec = spec with { Labels = spec.Labels.SetItem(WorkloadLabels.PullSecrets, login.Name) };
+        }
+        if (old is null && name == Specs.Proxy)
+            await BindProjectFileAsync(manager, spec with { Namespace = space });
         if (old is null)
             await ServiceWrites.CreateAsync(manager, spec, "", None);
         else
@@ -48,6 +59,23 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
         host.Storage!.Import(ImageCatalog.ImportRequest(manager.State, image, scenario.Now.ToUnixTimeMilliseconds()));
         scenario.Cluster.After(TimeSpan.FromSeconds(2), () => Deploy(name, tag));
         return [];
+    });
+
+    /// <param name="constraint">null for none</param>
+    public void Constrain(string name, string? constraint) =>
+        scenario.Api.Send(space, $"service update --constraint {constraint} {name}", manager =>
+        {
+            if (manager.State.ServiceNamed(name) is not { } old)
+                return Task.CompletedTask;
+            var placement = new Placement { Constraints = constraint is null ? [] : [constraint] };
+            var spec = old.Spec with { Template = old.Spec.Template with { Placement = placement } };
+            return ServiceWrites.UpdateAsync(manager, new(name, old.Meta.Version), spec, _ => "", None);
+        });
+
+    public void DeletePod(ServiceTask pod) => scenario.Api.Send(space, $"delete pod {pod.Id}", manager =>
+    {
+        scenario.Availability.Deleting(pod.Id);
+        return TaskWrites.ReplaceAsync(manager, pod.Key, None);
     });
 
     public void RollBack(Service service) => scenario.Api.Send(space, $"service rollback {service.Spec.Name}",
@@ -68,6 +96,13 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
                 manager => TaskFileWrites.RemoveAsync(manager, kind, file.Name, retains: false, None));
         scenario.Api.Send(space, "network prune", manager => NetworkWrites.PruneAsync(manager, _ => true, None));
     }
+
+    private Task<IReadOnlyList<string>> BindProjectFileAsync(ManagerContext manager, ServiceSpec spec) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            var binder = new PathBinder(state, state.Node(scenario.Cluster.Hosts[0].Id)!, isLocal: true, scenario.Now);
+            return binder.Bind([new PathUser(spec, [new ProjectPath { Source = Specs.ProjectFile }])]);
+        }, None);
 
     private static async Task<FileReference> CreateFileAsync(ManagerContext manager, FileKind kind, string name)
     {

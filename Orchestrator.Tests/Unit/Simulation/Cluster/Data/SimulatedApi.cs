@@ -17,26 +17,27 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 internal sealed class SimulatedApi(DataScenario scenario)
 {
     /// <summary>Drops the request if the manager could not pass a read barrier.</summary>
-    /// <param name="space">as stored</param>
+    /// <param name="space">as stored; null for a route that sees all namespaces</param>
     /// <param name="command">for the trace</param>
-    public void Send(string space, string command, Func<ManagerContext, Task> request)
+    public void Send(string? space, string command, Func<ManagerContext, Task> request)
     {
         var cluster = scenario.Cluster;
         if (cluster.World.Leader() is null || cluster.AnyManager() is not { State.Cluster: not null } manager
             || manager.State.Index < scenario.State.Index)
             return;
-        cluster.Trace(() => $"$ {command}{Namespaces.Flag(space)}");
+        cluster.Trace(() => $"$ {command}{Namespaces.Flag(space ?? "")}");
         var proposer = new Proposer(manager);
-        var context = new ManagerContext(manager.Store, proposer, null!, null!, manager.Clock, cluster.Ids)
+        var context = new ManagerContext(manager.Store, proposer, new FakeGroup(), null!, manager.Clock, cluster.Ids)
         {
             Stats = null!, Streams = null!,
         };
-        var http = new DefaultHttpContext { User = Caller.Local.In(Namespaces.FromStored(space)) };
-        proposer.Follow(RunAsync(command, () => request(context.For(http))));
+        if (space is not null)
+            context = context.For(new DefaultHttpContext { User = Caller.Local.In(Namespaces.FromStored(space)) });
+        proposer.Follow(RunAsync(command, () => request(context)));
     }
 
     /// <inheritdoc cref="Send"/>
-    public void Write(string space, string command, Func<ManagerContext, IEnumerable<Change>> decide) =>
+    public void Write(string? space, string command, Func<ManagerContext, IEnumerable<Change>> decide) =>
         Send(space, command, manager => manager.UntilAcceptedAsync(_ => decide(manager), CancellationToken.None));
 
     private async Task RunAsync(string command, Func<Task> request)

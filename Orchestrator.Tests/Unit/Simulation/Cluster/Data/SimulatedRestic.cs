@@ -34,8 +34,20 @@ internal sealed class SimulatedRestic(DataScenario scenario)
     public void Run(NodeConnection node, ResticStreamRequest request, TaskId? task, Action<ResticResult?> done)
     {
         var finish = node.IsOpen ? Begin(node, request, task) : null;
-        var isSlow = request.Volume is not null && !scenario.Cluster.IsHealed && scenario.OneIn(12);
-        scenario.Cluster.After(scenario.Seconds(0, isSlow ? 45 : 1), () => done(node.IsOpen ? finish?.Invoke() : null));
+        var loader = request.Operation == ResticOperation.RestoreStream && finish is not null ? task : null;
+        if (loader is { } id && scenario.State.Task(id) is { } loading)
+        {
+            scenario.Stops.LoadBegins(id, node);
+            scenario.Workload.DumpIsLoading(loading);
+        }
+        var isSlow = !scenario.Cluster.IsHealed
+            && (loader is not null ? scenario.OneIn(2) : request.Volume is not null && scenario.OneIn(12));
+        scenario.Cluster.After(scenario.Seconds(0, isSlow ? 45 : 1), () =>
+        {
+            if (loader is { } ended)
+                scenario.Stops.LoadEnds(ended, node);
+            done(node.IsOpen ? finish?.Invoke() : null);
+        });
     }
 
     private static ResticResult Failure(string error) => new() { Error = error };

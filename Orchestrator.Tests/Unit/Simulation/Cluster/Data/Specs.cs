@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
@@ -21,15 +22,44 @@ internal static class Specs
     /// <summary>Has no volume. It is autoscaled, rebalanced and updated with canaries.</summary>
     public const string Web = "web";
 
+    /// <summary>A global service with a budget.</summary>
+    public const string Edge = "edge";
+
+    /// <summary>Mounts a file of the project read-only, which binds it to a node.</summary>
+    public const string Proxy = "proxy";
+
+    /// <summary>Has a limited number of restart attempts, and never crashes.</summary>
+    public const string Worker = "worker";
+
+    public const string Zone = "zone";
+    public const string InZone = "node.labels.zone==a";
+    public const string Mistyped = "node.labels.zome==a";
+    public const string ProjectFile = "/srv/project/nginx.conf";
+
     public const string DumpedVolume = "pages";
     public const string RepositorySecret = "repository";
 
     private const string Slot = "{{.Task.Slot}}";
     private const string EveryMinute = "* * * * *";
 
-    public static ImmutableArray<string> Services { get; } = [Database, Wiki, Site, Report, Web];
+    public static ImmutableArray<string> Services { get; } = [Database, Wiki, Site, Report, Web, Edge, Proxy, Worker];
 
-    public static ImmutableArray<string> Policies { get; } = [$"data-{Slot}", $"wal-{Slot}", DumpedVolume, "uploads"];
+    /// <summary>A replica set that is written as separate services of one stack.</summary>
+    public static ImmutableArray<string> Members { get; } = ["set_db1", "set_db2", "set_db3"];
+
+    public static string NotOn(NodeId node) => $"node.id!={node}";
+
+    /// <returns>the volumes that have a backup policy</returns>
+    public static string[] PoliciesOf(string service) => service switch
+    {
+        Database => [$"data-{Slot}", $"wal-{Slot}"],
+        Wiki => [DumpedVolume],
+        Site => ["uploads"],
+        _ => Members.Contains(service) ? [service] : [],
+    };
+
+    public static SimulatedLoad LoadOf(string service) =>
+        new(Memory: service is Web or Edge or Proxy or Wiki ? 300 << 20 : 0);
 
     public static ServiceSpec New(string name, DataScenario scenario)
     {
@@ -38,7 +68,7 @@ internal static class Specs
             : StringMap.Empty.Add(ServiceOptions.MaxUnavailable.Label, "1");
         var policy = new UpdatePolicy
         {
-            Parallelism = scenario.Any([1UL, 2UL]),
+            Parallelism = Members.Contains(name) ? 1 : scenario.Any([1UL, 2UL]),
             FailureAction = scenario.Any([FailureAction.Pause, FailureAction.Rollback]),
         };
         var spec = name switch
@@ -52,6 +82,13 @@ internal static class Specs
             {
                 Mode = new ServiceMode { Kind = ModeKind.ReplicatedJob, MaxConcurrent = 1, TotalCompletions = 1 },
             },
+            Edge => With(0, StringMap.Empty.Add(ServiceOptions.MaxUnavailable.Label, "1")) with
+            {
+                Mode = new ServiceMode { Kind = ModeKind.Global },
+            },
+            Proxy => With(1, StringMap.Empty),
+            Worker => With(3, budget),
+            _ when Members.Contains(name) => With(1, StringMap.Empty.Add(StackLabels.Namespace, "set"), name),
             _ => With(3, budget.Add(AutoscaleOptions.Policy.Label, "min=3,max=5,cpu=50%,down-window=20s")
                 .Add(ServiceOptions.AutoRebalance.Label, "auto").Add(HttpOptions.Ports.Label, "80")
                 .Add(ServiceOptions.UpdateCanary.Label, "1").Add(CanaryOptions.Analysis.Label, "10s")),
@@ -68,7 +105,15 @@ internal static class Specs
                 Mode = new ServiceMode { Replicas = replicas },
                 Template = new TaskTemplate
                 {
-                    Container = new ContainerSpec { Image = GoodImageOf(name), Mounts = [.. volumes.Select(MountOf)] },
+                    Container = new ContainerSpec
+                    {
+                        Image = GoodImageOf(name),
+                        Mounts = name == Proxy
+                            ? [new() { Type = MountType.Bind, Source = ProjectFile, Target = "/etc/nginx.conf", ReadOnly = true }]
+                            : [.. volumes.Select(MountOf)],
+                    },
+                    Placement = new() { Constraints = scenario.OneIn(3) ? [] : [InZone] },
+                    Restart = name == Worker ? new() { Condition = RestartCondition.OnFailure, MaxAttempts = 1 } : null,
                     Resources = new() { Reservations = new() { MemoryBytes = 128 << 20 } },
                 },
             };
@@ -94,7 +139,18 @@ internal static class Specs
         };
     }
 
-    public static string GoodImageOf(string service) => service == Report ? Images.Ends : Images.Good;
+    public static string GoodImageOf(string service) =>
+        service == Report ? Images.Ends : Members.Contains(service) ? $"db:{Images.Good}" : Images.Good;
+
+    public static string BadImageOf(string service) => service switch
+    {
+        Report or Worker => GoodImageOf(service),
+        Web => Images.ServesErrors,
+        _ => Members.Contains(service) ? $"db:{Images.Fails}" : Images.Fails,
+    };
+
+    public static IEnumerable<Mount> VolumeMountsOf(TaskTemplate template) =>
+        template.Container.Mounts.Where(mount => mount.Type == MountType.Volume);
 
     public static string Expand(string source, int slot) => source.Replace(Slot, $"{slot}", StringComparison.Ordinal);
 
@@ -103,7 +159,7 @@ internal static class Specs
         EngineNames.Of(space, mount.Target[1..].Replace("SLOT", $"{slot}", StringComparison.Ordinal));
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec, int slot) =>
-        spec.Template.Container.Mounts.Select(mount => VolumeOf(spec.Namespace, mount, slot));
+        VolumeMountsOf(spec.Template).Select(mount => VolumeOf(spec.Namespace, mount, slot));
 
     public static IEnumerable<string> VolumesOf(ServiceSpec spec) =>
         Enumerable.Range(1, spec.Name == Database ? 3 : 1).SelectMany(slot => VolumesOf(spec, slot));

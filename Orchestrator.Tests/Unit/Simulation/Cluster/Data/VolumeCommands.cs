@@ -4,6 +4,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Backups;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Moves;
 
@@ -31,7 +32,8 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
     });
 
     public void Move(Host target) => Write($"volume move --node {target.Id}", manager => MoveRequests.Start(
-        manager.State, name, null, manager.State.Node(target.Id)!, manager.Ids.Next(), manager.Time.GetUtcNow()));
+        manager.State, name, null, Lookups.Node(manager.State, target.Id.Value), manager.Ids.Next(),
+        manager.Time.GetUtcNow()));
 
     public void Cancel()
     {
@@ -40,10 +42,6 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
     }
 
     public void Reset() => Write("volume reset", manager => scenario.Writes.Discarding(Writes(manager).Reset()));
-
-    /// <summary>Discards no data, so the copy must have every acknowledged write.</summary>
-    public void Select(Volume copy) => Write($"volume reset --node {copy.Hostname} --copy {copy.EngineName}",
-        manager => Writes(manager).ResetTo(manager.State.Node(copy.NodeId)!, copy.EngineName));
 
     public void Remove() =>
         Write("volume rm", manager => scenario.Writes.Discarding(Writes(manager).Remove(null, onlyStale: false)));
@@ -80,7 +78,7 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
     });
 
     private IEnumerable<Host> ReadyHosts(StateSnapshot state) =>
-        scenario.Cluster.Hosts.Where(host => host.Agent is { HasSession: true } && state.Node(host.Id)!.IsReady);
+        scenario.Cluster.Hosts.Where(host => host.Agent is { HasSession: true } && state.Node(host.Id) is { IsReady: true });
 
     private BackupWrites Backups(ManagerContext manager) => new(manager, manager.State, _plain);
 

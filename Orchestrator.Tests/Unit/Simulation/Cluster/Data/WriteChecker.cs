@@ -73,7 +73,7 @@ internal sealed class WriteChecker(DataScenario scenario)
         scenario.Cluster.Trace(() => $"{volume} is deleted");
         if (ExpectedIn(volume.Name) is not { } expected || _undecided.Contains(volume.Name))
             return;
-        var remaining = scenario.Cluster.Hosts.SelectMany(host => host.Storage!.Volumes.Values);
+        var remaining = scenario.Cluster.Hosts.Concat(scenario.Cluster.RetiredHosts).SelectMany(host => host.Storage!.Volumes.Values);
         SafetyViolation.Unless(
             remaining.Any(other => other.Content == expected), "the newest copy is not deleted", () => $"{volume}");
         scenario.Count(Effect.StaleCopyRemoved);
@@ -95,24 +95,17 @@ internal sealed class WriteChecker(DataScenario scenario)
                 _isolated.Add(task.Id);
             else if (old.IsIsolated)
                 _isolated.Remove(task.Id);
-            if (old.Eviction is null && task is { Eviction: not null, NodeId: { } node } && after.Node(node)!.IsDown)
+            if (old.Eviction is null && task is { Eviction: not null, NodeId: { } node } && after.Node(node) is not { IsDown: false })
                 _evictedWhileDown.Add(task.Id);
         }
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
             if (old.Removal.Length > 0 && copy.IsActive)
                 _undecided.Add(copy.Name); // the node has refused the removal
-            if (copy.IsActive || !_discarded.Contains((old.Key, old.Meta.Version)))
+            if (!old.IsActive || copy.IsActive || !_discarded.Contains((old.Key, old.Meta.Version)))
                 continue;
-            if (old.IsActive)
-            {
-                scenario.Count(copy.IsStale ? Effect.VolumeReset : Effect.VolumeRemoved);
-                Replace(before, copy.Name, content: null);
-            }
-            // A removal covers the copies that the managers know, also after a reset. Another one may be found later.
-            if (copy.Removal.Length > 0 && ExpectedIn(copy.Name) is null
-                && scenario.Cluster.Hosts.Any(host => HasUnknownCopy(after, host, copy.Name)))
-                _undecided.Add(copy.Name);
+            scenario.Count(copy.IsStale ? Effect.VolumeReset : Effect.VolumeRemoved);
+            Replace(before, copy.Name, content: null);
         }
     }
 
@@ -139,8 +132,4 @@ internal sealed class WriteChecker(DataScenario scenario)
         var running = scenario.Cluster.Hosts.SelectMany(host => host.Runtime.Running).ToLookup(one => one.TaskId);
         _abandoned.RemoveWhere(entry => !running.Contains(entry.Task));
     }
-
-    private static bool HasUnknownCopy(StateSnapshot state, Host host, string name) =>
-        host.Storage!.Volumes.Values.Any(volume => volume.Name == name && volume.Entry.Identity is { IsStale: false }
-            && state.VolumesOn(host.Id).All(row => row.EngineName != volume.Entry.Name));
 }
