@@ -98,6 +98,10 @@ internal sealed class WriteChecker(DataScenario scenario)
             if (old.Eviction is null && task is { Eviction: not null, NodeId: { } node } && after.Node(node) is not { IsDown: false })
                 _evictedWhileDown.Add(task.Id);
         }
+        // The removal of a copy on a removed node needs no confirmation.
+        foreach (var old in StateChanges.Deleted(before.Volumes, after.Volumes))
+            if (old.IsActive && _discarded.Contains((old.Key, old.Meta.Version)))
+                Replace(before, old.Name, content: null);
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
             if (old.Removal.Length > 0 && copy.IsActive)
