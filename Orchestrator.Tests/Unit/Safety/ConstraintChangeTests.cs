@@ -108,6 +108,37 @@ public sealed class ConstraintChangeTests
         Assert.That((_cluster.NodesOf(web), Plane.State.Service(web)!.UpdateStatus!.State), Is.EqualTo(("c", UpdateState.Completed)));
     }
 
+    [Test]
+    public void A_rollback_from_one_mistyped_revision_to_another_stops_no_global_task()
+    {
+        Label("web", "a", "b", "c");
+        var web = Create(ModeKind.Global, budget: null);
+        Plane.UpdateService(web, spec => Requiring(spec, "typo"));
+        Plane.UpdateService(web, spec => spec, template: true);
+        var service = Plane.State.Service(web)!;
+        var back = service with { Spec = Revisions.Previous(Plane.State, service)! };
+        Plane.Apply([.. Revisions.Next(Plane.State, service, back, UpdateState.RollbackStarted, Revisions.AskedFor, Plane.Now)]);
+        Assert.That(FewestReady(web), Is.EqualTo(3));
+    }
+
+    [Test]
+    public void A_moving_task_is_no_canary_of_its_successor_when_its_constraints_return()
+    {
+        Label("web", "a", "b", "c");
+        var web = Create(ModeKind.Replicated, budget: null);
+        Plane.UpdateService(web, spec => spec with
+        {
+            Labels = spec.Labels.Add(ServiceOptions.UpdateCanary.Label, "1").Add(CanaryOptions.Analysis.Label, "10s"),
+            Template = spec.Template with { Placement = null },
+        });
+        _cluster.Run();
+        Plane.ChangeNode("a", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        Plane.Settle();
+        Plane.UpdateService(web, spec => Requiring(spec, "web"));
+        Plane.Settle();
+        Assert.That(Plane.Wanted(web).CountBy(task => task.Slot).Max(slot => slot.Value), Is.EqualTo(2));
+    }
+
     private static ServiceSpec Requiring(ServiceSpec spec, string label) =>
         spec with { Template = spec.Template with { Placement = new() { Constraints = [$"node.labels.{label}==yes"] } } };
 

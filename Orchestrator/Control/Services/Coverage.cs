@@ -45,6 +45,8 @@ internal static class Coverage
         if (excluded.Count == 0)
             return;
         var hasNode = HasNodeFor(state, service.Id, spec);
+        // Also when the revision to fall back to has the same mistake, so that the update is not on hold.
+        var mayUpdate = hasNode || progress.Policy.FailureAction == FailureAction.Continue;
         // The budget counts a new task as unavailable only once it is stored.
         var isAddingTask = plan.Wanted.Any(task => state.Task(task.Id) is null && !WaitsForOldWriter(task));
         var allowance = plan.Wanted.Except(excluded).Any(task => progress.IsMoving(task) && !WaitsForOldWriter(task))
@@ -58,7 +60,7 @@ internal static class Coverage
                 if ((hasNode && !isAddingTask) || !AvailabilityGate.HasBudget(state, task))
                     plan.TryDismiss(task, StopCause.Constraints, reason);
             }
-            else if (allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))
+            else if (mayUpdate && allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))
                 allowance--;
         }
 

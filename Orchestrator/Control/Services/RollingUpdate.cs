@@ -115,10 +115,24 @@ internal static class RollingUpdate
         if (progress.StaysBesideCanary(old) || progress.AwaitsProof(old, successor))
             return;
         if (successor.Status.CurrentState is TaskState.Running or TaskState.Complete
-            || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)))
+            || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)
+                && !AwaitsOtherWriter(plan, progress, slot)))
             StopForSuccessor(plan, progress, slot);
         else if (slot.Cause is StopCause.Rebalancing or StopCause.Drain && !NodeFitness.IsDrained(plan.State, old))
             GiveUpInTime(plan, old, successor);
+    }
+
+    /// <summary>The old task stays while its successor would still have to wait for a removed service's task.</summary>
+    private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
+    {
+        if (!progress.IsSingleWriter(slot.Successor!) || !slot.Old.Status.Serves)
+            return false;
+        var gate = new WriterGate(plan.State, plan.Tasks.RemoveAll(task => task.Id == slot.Old.Id));
+        var writer = gate.PredecessorOf(slot.Successor!);
+        if (writer is null || writer.ServiceId == slot.Old.ServiceId)
+            return false;
+        plan.WakeAt(plan.Now + PredecessorPoll);
+        return true;
     }
 
     private static void StopForSuccessor(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)

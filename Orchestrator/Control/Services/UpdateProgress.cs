@@ -166,7 +166,7 @@ internal sealed class UpdateProgress
         task.Eviction is null && CanRunBesideCanary(task) && !IsMisplaced(task);
 
     private bool CanRunBesideCanary(ServiceTask task) =>
-        KeepsOldTasks && task.Revision != _service.TemplateRevision && !IsSingleWriter(task)
+        KeepsOldTasks && !_upToDate.RunsTemplate(task) && !IsSingleWriter(task)
         && !Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(task));
 
     /// <summary>

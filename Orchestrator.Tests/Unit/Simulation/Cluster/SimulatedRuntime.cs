@@ -26,8 +26,12 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
             cluster.After(Limit, () => answer(null, new RuntimeException(RuntimeFailure.Unavailable, "the runtime hangs")));
             return;
         }
+        var run = _containers.GetValueOrDefault(task.ContainerId)?.Starts;
         cluster.After(TimeOf(call, task), () =>
         {
+            // The stop of a killed agent ended with the process, which the next agent has stopped and started again.
+            if (call is SuspendTask && _containers.GetValueOrDefault(task.ContainerId)?.Starts > run)
+                return;
             try
             {
                 answer(Do(task, call), null);

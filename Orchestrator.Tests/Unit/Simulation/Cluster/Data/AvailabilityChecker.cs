@@ -22,6 +22,9 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
 
     public void Deleting(TaskId pod) => _deleted.Add(pod);
 
+    /// <summary>A restored state may not know that a member has been ready.</summary>
+    public void ManagersReplaced() => _readyAt.Clear();
+
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
         foreach (var member in MembersIn(before).Where(member => HasReadyTask(before, member)))

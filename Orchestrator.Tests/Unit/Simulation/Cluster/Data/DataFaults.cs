@@ -155,6 +155,7 @@ internal sealed class DataFaults(DataScenario scenario)
         var first = SoleManager.Of(old, manager);
         first = first with { Changes = [.. first.Changes, .. BackupScheduler.AfterRestore(old, scenario.Now)] };
         scenario.Writes.ManagersReplaced();
+        scenario.Availability.ManagersReplaced();
         Cluster.ReplaceManagers();
         // Simulated managers have no agent, and so no node.
         Load(StateImage.Of(StateStore.After(old, first, out _)!).Objects.RemoveAll(row => row.Key == manager.Key));
