@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the released versions from the history into artifacts/released, for the upgrade tests.
+# Builds the released versions from the history into artifacts/released, for the upgrade and compatibility tests.
 # All clones of a user share the builds, in ~/.cache/swarmnet/released.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -19,9 +19,10 @@ for commit in "${releases[@]}"; do
     git archive --prefix "$commit/" "$commit" | tar x -C "$work"
     project=$work/$commit/Orchestrator
     [[ ! -d $project/Executable ]] || project+=/Executable # since version 0.4
-    # Neither compiled ahead of time nor trimmed: that would take longer than the tests that run it.
+    # A native or trimmed build would take longer than the tests that run it. ReadyToRun shortens each start of the
+    # client, which the compatibility test starts hundreds of times.
     dotnet publish "$project" -c Release -r linux-x64 -o "$work/$commit/out" -v q \
-      -p:RunAnalyzers=false -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=false \
+      -p:RunAnalyzers=false -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=true \
       -p:PublishReadyToRunComposite=false
     # The rename keeps a partial copy from other clones.
     install -D "$work/$commit/out/swarmnet" "$cache/$commit.$$"

@@ -113,10 +113,11 @@ public sealed class Lab : IAsyncDisposable
     public Process StartInTask(int pid, params string[] command) => Start(["task", Text(pid), .. command]);
 
     /// <summary>What turns a program and its arguments into those of host I, with the same process id.</summary>
-    public ImmutableArray<string> RunIn(int host) =>
-    [
-        "/usr/bin/env", $"LAB={Directory}", $"LAB_ID={_id}", $"LAB_NET={Network}", Script, "run", Text(host),
-    ];
+    public ImmutableArray<string> RunIn(int host) => [.. Command, "run", Text(host)];
+
+    /// <summary><c>scripts/lab</c> for this lab, without arguments.</summary>
+    public ImmutableArray<string> Command =>
+        ["/usr/bin/env", $"LAB={Directory}", $"LAB_ID={_id}", $"LAB_NET={Network}", Script];
 
     /// <summary>Unplugs host I from the network.</summary>
     public Task Cut(int host) => ScriptAsync(default, "cut", Text(host));

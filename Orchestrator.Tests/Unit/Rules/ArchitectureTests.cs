@@ -72,7 +72,10 @@ public sealed class ArchitectureTests
     public void A_folder_of_tests_has_the_name_of_a_folder_of_the_product()
     {
         string[] own =
-            ["Builders", "Chaos", "Harness", "Manual", "Operations", "Peers", "Rules", "Samples", "Simulation", "Soak", "Upgrades"];
+        [
+            "Builders", "Chaos", "Compatibility", "Harness", "Manual", "Operations", "Peers", "Rules", "Samples", "Simulation",
+            "Soak", "Upgrades",
+        ];
         var folders = SourceTree.Tests.Select(file => file.Folder.Split('/').ElementAtOrDefault(2)).OfType<string>();
         Assert.That(folders.Except(SourceTree.Product.SelectMany(file => file.Folder.Split('/'))), Is.EquivalentTo(own));
     }
