@@ -1,5 +1,6 @@
 using System.Buffers;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Executable.Recovery;
@@ -158,6 +159,45 @@ public sealed class VolumeRecoveryTests
         Restore(_backup);
         Connect("b");
         Assert.That(Current.Key, Is.EqualTo(newest.Key));
+    }
+
+    [Test]
+    public void A_pending_removal_in_the_backup_does_not_hide_a_newer_volume_of_that_node()
+    {
+        _cluster.Remove(_db);
+        _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+        CompleteRemovals("a");
+        _db = _cluster.Create("db", Named("data"), change: spec => Only(spec, "a"));
+        StoreIdentities("a");
+        var newest = Current;
+        Restore(_backup);
+        Connect("a");
+        Assert.That(Current.Id, Is.EqualTo(newest.Id));
+    }
+
+    [Test]
+    public void A_container_gets_no_empty_volume_while_an_unreported_node_may_have_the_data()
+    {
+        RestoreWithoutNodeA(_emptyBackup);
+        Assert.That(CurrentCopies.On(State, new("b"), "data").Refusal, Does.Contain("may be on node a"));
+    }
+
+    [Test]
+    public void A_task_that_is_placed_again_after_a_reset_gets_a_copy_with_another_id()
+    {
+        var plane = _cluster.Plane;
+        _cluster.Scale(_db, 0);
+        _cluster.Write("data", writes => writes.Reset());
+        plane.Scale(_db, 1);
+        plane.Apply([.. ServiceReconciler.Decide(new(State, plane.Now, plane.Ids), _db).Changes]);
+        plane.Store.CaptureSnapshot()(_backup = new());
+        _cluster.Run();
+        var first = Current;
+        Restore(_backup);
+        plane.Apply(Change.Create(first with { Meta = ObjectMeta.New(plane.Now), IsStale = true, Slots = [] }));
+        _cluster.Run();
+        Assert.That(Current.Id, Is.Not.EqualTo(first.Id));
     }
 
     [Test]

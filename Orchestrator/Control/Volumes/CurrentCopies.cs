@@ -26,8 +26,11 @@ internal static class CurrentCopies
             return unchanged with { EngineName = own.EngineName, Refusal = RefusalFor(state, own) };
         // A volume that a user created on this node is not a copy, although it has the same name.
         var hasOldCopy = rows.Any(copy => copy.NodeId == node && copy.EngineName == name);
-        if (rows.Length == 0 || (!hasOldCopy && inventory?.Find(name) is { Id.Length: 0, Identity: null }))
+        if (!hasOldCopy && inventory?.Find(name) is { Id.Length: 0, Identity: null })
             return unchanged;
+        // The engine would create an empty volume, although an unreported node may have the data.
+        if (rows.Length == 0)
+            return unchanged with { Refusal = new PendingReports(state, default).ReasonToWait(name, false) ?? "" };
         var current = Of(state, name);
         if (!hasOldCopy && current is [{ IsPerNode: true }, ..])
             return unchanged;

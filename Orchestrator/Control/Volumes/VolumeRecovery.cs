@@ -99,7 +99,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private void RecordCurrent(Volume copy)
     {
         var rivals = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
-        if (rivals.Any(row => row.Generation >= copy.Generation || row.Removal.Length > 0)
+        if (rivals.Any(row => row.Generation >= copy.Generation || Removes(row, copy))
             || (rivals.Length == 0 && WasResetAfter(copy)))
             return;
         var own = Array.Find(rivals, row => row.Key == copy.Key);
@@ -113,6 +113,10 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
                 + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
         });
     }
+
+    /// <summary>A removal in a restored state may be that of an older volume with the same name.</summary>
+    private bool Removes(Volume row, Volume copy) =>
+        row.Removal.Length > 0 && (row.Id == copy.Id || state.Level < Formats.Version05);
 
     /// <summary>
     /// Rows that were already stale when they were recorded do not count: the source of a failover becomes stale after

@@ -173,10 +173,20 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>After a reset the task must start empty, so it avoids the names of old copies on the node.</summary>
     private Volume NewCopy(ServiceTask task, string name, Node node)
     {
-        var (copies, volume) = (_draft.CopiesOf(name), _draft.New(name, node, task.Key) with { IsPerNode = true });
+        var (copies, volume) = (_draft.CopiesOf(name), NewRow(task, name, node) with { IsPerNode = true });
         var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
             || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
         return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
+    }
+
+    /// <summary>After a cluster restore, a task may be placed again although a copy was already created for it.
+    /// </summary>
+    private Volume NewRow(ServiceTask task, string name, Node node)
+    {
+        var row = _draft.New(name, node, task.Key);
+        while (_draft.CopiesOf(name).Any(copy => copy.Id == row.Id || copy.Origin == row.Id))
+            row = _draft.New(name, node, row.Id);
+        return row;
     }
 
     /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
@@ -188,7 +198,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             {
                 IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
                 // Its data is outdated, so it starts a new lineage.
-                Origin = state.Level < Formats.Pods ? "" : _draft.New(name, node, task.Key).Id,
+                Origin = state.Level < Formats.Pods ? "" : NewRow(task, name, node).Id,
             }
             : NewCopy(task, name, node);
 

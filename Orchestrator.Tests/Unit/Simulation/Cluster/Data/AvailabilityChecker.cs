@@ -34,6 +34,8 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
             if (!old.Status.State.IsTerminal() && task.Status.Container?.ExitCode == 1
                 && !(scenario.Now - task.RunningSince >= Defaults.StableRun + ClockError))
                 _readyAt.Remove(task.ServiceId);
+            if (task.NodeId is { } node && after.Node(node) is null)
+                _readyAt.Remove(task.ServiceId); // its data is gone with the node
             if (!IsReady(before, old) || !IsToldToStop(task) || after.Service(task.ServiceId) is not { } service)
                 continue;
             var stop = new Stop(scenario.DecidedOn(Table.Tasks, old), after, service, task);

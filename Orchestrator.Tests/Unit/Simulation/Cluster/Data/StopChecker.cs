@@ -44,7 +44,9 @@ internal sealed class StopChecker(DataScenario scenario)
 
     private void Stopped(StateSnapshot decidedOn, StateSnapshot after, ServiceTask task)
     {
-        if (_loads.GetValueOrDefault(task.Id) is { IsOpen: true }
+        // A load into a copy that a cluster restore has found outdated must not continue.
+        if (_loads.GetValueOrDefault(task.Id) is { IsOpen: true } && !task.Status.State.IsTerminal()
+            && task.Eviction?.Cause != StopCause.OutdatedCopy
             && decidedOn.Node(task.NodeId!.Value) is { IsDown: false })
             SafetyViolation.Unless(
                 !after.All(StoredKinds.BackupRuns).Values.Any(run => run is { Phase: BackupPhase.Importing, Error: "" }

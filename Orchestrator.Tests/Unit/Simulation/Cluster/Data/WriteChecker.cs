@@ -91,6 +91,8 @@ internal sealed class WriteChecker(DataScenario scenario)
     {
         foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
         {
+            if (old.NodeId is null && task.NodeId is not null)
+                _abandoned.RemoveWhere(entry => entry.Task == task.Id); // a restored state places it again
             if (task.IsIsolated)
                 _isolated.Add(task.Id);
             else if (old.IsIsolated)
