@@ -29,6 +29,18 @@ public sealed class ConstraintChangeTests
     }
 
     [Test]
+    public void The_old_template_returns_if_its_tasks_end_while_a_mistyped_constraint_waits()
+    {
+        var web = Plane.AddService("web", 2);
+        _cluster.Run();
+        _cluster.Update(web, spec => VolumeCluster.Only(spec, "nowhere"));
+        foreach (var task in Plane.Running(web))
+            _cluster.Report(task, TaskState.Failed);
+        _cluster.Run();
+        Assert.That(Plane.Running(web).Select(task => task.Revision), Is.EqualTo([1, 1]));
+    }
+
+    [Test]
     public void A_restored_label_ends_the_move()
     {
         Label("web", "a");

@@ -290,19 +290,28 @@ internal sealed class UpdateProgress
     {
         if (_missingNode is not null && !IsAhead(_began!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
             return $"because {_missingNode}";
+        if (_status!.State == UpdateState.Updating && _plan.Wanted.Any(HasLostItsPredecessor)
+            && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec)))
+            return "because a task has ended, and no node meets the new constraints";
         var failed = Failed();
-        if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status!.Slots)
+        if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status.Slots)
         {
             var culprit = LastOf(failed);
             return $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}";
         }
-        if (_status!.State == UpdateState.Updating && Policy.Parallelism > 0
+        if (_status.State == UpdateState.Updating && Policy.Parallelism > 0
             && MemberOutages.BrokenByUpdate(_plan.State, _service, _began!.Value) is { } member
             && _plan.Wanted.Any(task => task.Status.Serves && !_upToDate.Is(task)))
             return $"due to failure of the update of {member.Spec.Name}, which has the same image. If the services "
                 + "must be updated together, set their update parallelism to 0";
         return null;
     }
+
+    /// <summary>It has no node, and the older task that served in its slot has ended. Only a failure restores that.
+    /// </summary>
+    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsRefused(task) && _upToDate.Is(task)
+        && task.Restart is { } restart && _plan.Find(restart.Replaces) is { RunningSince: not null } old
+        && old.Status.State.IsTerminal() && !_upToDate.Is(old);
 
     /// <summary>One task for each slot in which a new one has failed.</summary>
     private ServiceTask[] Failed() =>
