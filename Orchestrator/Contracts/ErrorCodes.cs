@@ -37,6 +37,8 @@ public static class ErrorCodes
     public const string QuotaExceeded = "quota_exceeded";
     public const string AdmissionRefused = "admission_refused";
     public const string AdmissionUnavailable = "admission_unavailable";
+    public const string DeploymentOutdated = "deployment_outdated";
+    public const string OneShotRunning = "one_shot_running";
 
     /// <summary>The code of an error that has no more specific one.</summary>
     public static string OfStatus(int status) => status switch

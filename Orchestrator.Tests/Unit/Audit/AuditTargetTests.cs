@@ -53,7 +53,7 @@ public sealed class AuditTargetTests
             var path = Regex.Replace(pattern, @"\{[^}]+\}", "wanted");
             await _host.SendAsync(
                 method, $"{path}?name=wanted&image=wanted&fromImage=wanted&t=wanted&repo=wanted&service=wanted&path=wanted",
-                pattern == "/auth" ? """{"serveraddress":"wanted:x"}""" : """{"Name":"wanted","Paths":{"wanted":"."}}""");
+                pattern == "/auth" ? """{"serveraddress":"wanted:x"}""" : """{"Name":"wanted","Stack":"wanted","Paths":{"wanted":"."}}""");
             var entry = (await _audit.Log.SearchAsync(new() { Limit = 1 }, default)).Single();
             if (entry.Request != $"{method} {path}" || !Regex.IsMatch(entry.Target, @"^wanted\b"))
                 unnamed.Add($"{method} {pattern}");

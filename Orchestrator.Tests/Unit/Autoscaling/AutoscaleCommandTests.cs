@@ -141,9 +141,8 @@ public sealed class AutoscaleCommandTests
             Does.Contain("swarmnet_autoscale_min_replicas{service=\"shop_web\"} 0").And.Match("swarmnet_service_wanted_tasks{.*shop_web.*} 0"));
 
         _cluster.Files["compose.yaml"] = _cluster.Files["compose.yaml"].Replace("replicas: 0, ", "", StringComparison.Ordinal);
-        var index = _cluster.State.Index;
         await _cluster.OkAsync(Deploy);
-        Assert.That((_cluster.State.Index, Replicas("shop_web")), Is.EqualTo((index, 0)));
+        Assert.That((_cluster.Service("shop_web").Revision, Replicas("shop_web")), Is.EqualTo((1, 0)));
 
         await _cluster.OkAsync($"{Update} --autoscale off --replicas 1 shop_web");
         Assert.That(_cluster.Service("shop_web").Spec.Labels.Keys, Has.None.Contains("autoscale"));

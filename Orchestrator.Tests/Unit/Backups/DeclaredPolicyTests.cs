@@ -2,6 +2,7 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
 using Orchestrator.Tests.Unit.Volumes;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
@@ -96,6 +97,7 @@ internal sealed class DeclaredPolicyTests
         Assert.That(Policies, Has.Length.EqualTo(1));
         Assert.That(
             await WarningsAsync($"-n team {command}", Compose(null)), Does.Contain($"--namespace team {Listing}"));
+        await _cluster.Host.CompleteDeploymentsAsync();
         Assert.That(Policies, Is.Empty);
     }
 
@@ -147,6 +149,7 @@ internal sealed class DeclaredPolicyTests
         Assert.That((await _cluster.RunAsync(command, Manifests($"{Annotations}, swarmnet.backup.kep: '4'"))).Error,
             Does.Contain("swarmnet.backup.kep: unknown key"));
         Assert.That(await WarningsAsync(command, Manifests("")), Does.Contain("no longer be backed up"));
+        await _cluster.Host.CompleteDeploymentsAsync();
         Assert.That(Policies, Is.Empty);
         Assert.That(_cluster.Service(prefix + "db").Revision, Is.EqualTo(1));
     }

@@ -19,7 +19,6 @@ public sealed class DeploymentPlanTests
     public async Task StopAsync() => await _rig.DisposeAsync();
 
     [TestCase("ports: ['8000:80']")]
-    [TestCase(Site)]
     [TestCase("deploy: { replicas: 4 }")]
     [TestCase("volumes: ['data:/data']")]
     public async Task Only_the_service_that_holds_a_needed_resource_is_pruned_early(string resource)
@@ -28,6 +27,16 @@ public sealed class DeploymentPlanTests
         var lines = await _rig.OkAsync(Deploy, Compose($"new: {resource}") + "volumes: { data: {} }");
         Assert.That(lines[..2], Is.EqualTo((string[])["Removing service shop_old", "Creating service shop_new"]));
         Assert.That(lines[2..], Is.EquivalentTo((string[])["Removing service shop_a", "Removing service shop_z"]));
+    }
+
+    [Test]
+    public async Task A_renamed_site_is_pruned_only_after_its_successor_is_ready()
+    {
+        await _rig.OkAsync(Deploy, Compose($"old: {Site}"));
+        await _rig.OkAsync(Deploy, Compose($"new: {Site}"));
+        Assert.That(_rig.Host.State.Services, Has.Count.EqualTo(2));
+        await _rig.Host.CompleteDeploymentsAsync();
+        Assert.That(_rig.Host.State.Services.Values.Single().Spec.Name, Is.EqualTo("shop_new"));
     }
 
     [Test]

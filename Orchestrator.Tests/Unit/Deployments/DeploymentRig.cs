@@ -27,9 +27,9 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
     /// <summary>Hides the route that validates deployments.</summary>
     public bool IsOlder { get; set; }
 
-    public static async Task<DeploymentRig> StartAsync(string quota = "{}")
+    public static async Task<DeploymentRig> StartAsync(string quota = "{}", bool isStepwise = false)
     {
-        var host = await ApiHost.StartManagerAsync();
+        var host = await (isStepwise ? Kubernetes.ManifestCluster.StartOlderManagerAsync() : ApiHost.StartManagerAsync());
         await host.CreateNamespaceAsync("blue", quota);
         return new(host);
     }

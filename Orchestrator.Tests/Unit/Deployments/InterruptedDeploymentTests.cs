@@ -7,35 +7,44 @@ namespace Orchestrator.Tests.Unit.Deployments;
 public sealed class InterruptedDeploymentTests
 {
     [Test]
-    public async Task The_same_command_completes_it([Values("compose", "manifests", "apply")] string kind, [Values] bool losesLeader)
+    public async Task The_same_command_completes_it(
+        [Values("compose", "manifests", "apply")] string kind, [Values] bool losesLeader, [Values] bool isStepwise)
     {
         var (before, after) = kind == "compose" ? ComposeFiles() : Manifests();
         var command = kind == "apply" ? Apply : Deploy;
         var results = new List<string[]>();
-        var stride = TestScale.Choose(sample: 4, all: 1, longRun: 1);
+        var stride = isStepwise ? TestScale.Choose(sample: 4, all: 1, longRun: 1) : 1;
         for (var isInterrupted = true; isInterrupted;)
         {
-            await using var rig = await DeploymentRig.StartAsync("""{"Tasks":6}""");
+            await using var rig = await DeploymentRig.StartAsync("""{"Tasks":6}""", isStepwise);
             await rig.OkAsync(command, before);
+            var start = rig.Objects();
             var manager = rig.Host.Context.Manager!;
             var failure = new Failure(rig.Host.Proposer, results.Count * stride);
             if (losesLeader)
                 rig.Host.Context.Manager = manager with { Proposer = failure };
             else
                 rig.Intercept = failure.Deliver;
-            await rig.RunAsync(command, after);
+            await rig.RunAsync(command.Replace(" -d ", " -d --timeout 1ms ", StringComparison.Ordinal), after);
             isInterrupted = failure.HasHappened;
 
             rig.Host.Context.Manager = manager;
             rig.Intercept = null;
+            var interrupted = rig.Objects();
             if (isInterrupted)
                 await rig.OkAsync(command, after);
+            if (!isStepwise)
+            {
+                Assert.That(interrupted, Is.EqualTo(start).Or.EqualTo(rig.Objects()), "all or nothing is stored");
+                await rig.Host.CompleteDeploymentsAsync();
+            }
             results.Add(rig.Objects());
             var completed = rig.Host.State;
             await rig.OkAsync(command, after);
-            Assert.That(rig.Host.State, Is.SameAs(completed), $"interruption {results.Count}");
+            Assert.That(rig.Objects(), Is.EqualTo(results[^1]), $"interruption {results.Count}");
+            Assert.That(!isStepwise || ReferenceEquals(rig.Host.State, completed));
         }
-        Assert.That(results, Has.Count.GreaterThan(8 / stride).And.All.EqualTo(results[^1]));
+        Assert.That(results, Has.Count.GreaterThan(isStepwise ? 8 / stride : 1).And.All.EqualTo(results[^1]));
     }
 
     private static (string, string) ComposeFiles() => (

@@ -204,5 +204,5 @@ public sealed class DomainUpdateTests
     private void Detect(TaskId id, params int[] ports) => _plane.ChangeTask(id.Value, task =>
         task with { Status = task.Status with { Detected = new DetectedPorts { Listening = [.. ports] } } });
 
-    private int[] Ports() => [.. _plane.Wanted(_id).Select(task => HttpServices.InferredPort(_plane.State, task))];
+    private int[] Ports() => [.. _plane.Wanted(_id).Select(task => TargetPorts.Of(_plane.State, task))];
 }

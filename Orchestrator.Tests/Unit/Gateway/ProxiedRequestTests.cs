@@ -16,12 +16,12 @@ public sealed class ProxiedRequestTests
     [TestCase("0A02000A", "01", "00000000", false)]
     public void Only_an_open_connection_from_a_proxy_is_a_request(string peer, string state, string unsent, bool expected) =>
         Assert.That(
-            ListeningPorts.HaveProxiedRequests(
+            ListeningPorts.ProxiedRequestsIn(
             [
                 "   0: 00000000:0050 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",
                 $"   1: 0500000A:0050 {peer}:C350 {state} {unsent}:00000000 00:00000000 00000000     0        0 1 1 0 100",
             ]),
-            Is.EqualTo(expected));
+            Is.EqualTo(expected ? [$"{peer}:C350"] : Array.Empty<string>()));
 
     [Test]
     public void A_stream_that_the_proxy_has_closed_does_not_delay_the_stop_although_its_end_is_unread()
@@ -31,7 +31,7 @@ public sealed class ProxiedRequestTests
             "   0: 00000000:0050 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",
             "   1: 0500000A:0050 0100FEA9:C350 08 00000000:00000001 00:00000000 00000000     0        0 1 1 0 100",
         ];
-        Assert.That(ListeningPorts.HaveProxiedRequests(table), Is.False);
+        Assert.That(ListeningPorts.ProxiedRequestsIn(table), Is.Empty);
         Assert.That(ListeningPorts.AreInUse(table, onlyUnserved: false), Is.False);
     }
 
@@ -58,6 +58,31 @@ public sealed class ProxiedRequestTests
                 var other => $"{other}",
             },
             Is.EqualTo(expected));
+    }
+
+    [Test]
+    public void A_task_takes_new_requests_while_it_waits_for_a_long_one()
+    {
+        var wanted = Assignments.Networked();
+        var story = new TaskStory(wanted with
+        {
+            Template = wanted.Template with { Container = wanted.Template.Container with { StopGracePeriod = TimeSpan.FromMinutes(1) } },
+        })
+        { IsInUse = true };
+        story.Run();
+        story.Want(TaskState.Shutdown);
+        var (view, seen) = (story.View, (ContainerFinding.Seen)story.View.Seen with { Requests = ["download"] });
+        Assert.That(Next(1), Is.InstanceOf<Step.Drain>());
+
+        view = TaskProgress.Took(view, (Step.Report)Next(7));
+        Assert.That(view.Task.Status.AwaitsLongRequest);
+        Assert.That(((Step.Drain)Next(59)).OnlyPeers, Is.EqualTo(["download"]));
+
+        view = TaskProgress.Took(view, (Step.Report)Next(60));
+        Assert.That(view.Task.Status.AwaitsLongRequest, Is.False);
+        Assert.That(((Step.Drain)Next(70)).ExceptPeers, Is.EqualTo(["download"]), "later requests get their own grace period");
+
+        Step Next(int seconds) => TaskStepper.Next(view.Task, seen, story.Now + TimeSpan.FromSeconds(seconds));
     }
 
     [Test]

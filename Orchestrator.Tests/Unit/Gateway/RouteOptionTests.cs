@@ -54,7 +54,8 @@ internal sealed class RouteOptionTests : RouteFixture
         const string Stack = "--label com.docker.stack.namespace";
         await SucceedAsync(Create("sso", $"{Stack}=shop --domain sso.test"));
         await SucceedAsync(Create("web", $"{Stack}={stackOfUser} --domain a.test --domain-forward-auth http://sso"));
-        Assert.That((await RunAsync("service rm sso")).Error, Does.Contain("authenticates the requests of web"));
+        foreach (var name in new[] { "sso", Host.State.ServiceNamed("sso")!.Key })
+            Assert.That((await RunAsync($"service rm {name}")).Error, Does.Contain("authenticates the requests of web"));
         await RunAsync("stack rm -d shop");
         Assert.That(Host.State.Services, Has.Count.EqualTo(remaining));
     }

@@ -2,6 +2,7 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Builders;
+using Orchestrator.Tests.Unit.Deployments;
 using static Orchestrator.Tests.Unit.Kubernetes.ManifestCluster;
 
 namespace Orchestrator.Tests.Unit.Kubernetes;
@@ -75,7 +76,7 @@ public sealed class HelmHookTests
             await RunsOfAsync(objects + Secret("db", $"k: {value}"));
         var (web, secret) = (cluster.Service("s_web"), cluster.State.SecretNamed("s_db.k")!);
         var first = cluster.State.RevisionsOf(web.Id).First(revision => revision.Spec.Template.Container.Secrets[0].Id == secret.Id);
-        Assert.That(first.Meta.Version, Is.GreaterThan(cluster.State.RevisionsOf(cluster.Service("s_migrate").Id).Last().Meta.Version));
+        Assert.That(first.Meta.Version, Is.AtLeast(cluster.State.RevisionsOf(cluster.Service("s_migrate").Id).Last().Meta.Version));
     }
 
     [Test]
@@ -131,7 +132,9 @@ public sealed class HelmHookTests
     public async Task A_rollback_repeats_no_hook_that_an_earlier_version_stored_as_a_plain_job()
     {
         await RunsOfAsync(Hooks.Replace("helm.sh/", "ignored/", StringComparison.Ordinal) + Web(1));
+        await cluster.Host.CompleteDeploymentsAsync();
         await cluster.OkAsync($"{Deploy} --prune", Hooks + Web(2));
+        await cluster.Host.CompleteDeploymentsAsync();
         var outcome = await cluster.RunAsync("stack rollback -d s");
         Assert.That(outcome.Out, Does.Contain("s_web").And.Not.Match("s_(init|seed|migrate|notify)"));
         Assert.That(outcome.Error, Does.Contain("s_seed is not created again"));

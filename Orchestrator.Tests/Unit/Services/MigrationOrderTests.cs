@@ -1,3 +1,6 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
 namespace Orchestrator.Tests.Unit.Services;
 
 public sealed class MigrationOrderTests
@@ -17,6 +20,26 @@ public sealed class MigrationOrderTests
             > run 20
             """);
         Assert.That(story, Does.Match("(?s)runs db:2.*runs migrate:2"));
+    }
+
+    [Test]
+    public void A_service_with_limited_restarts_waits_for_a_dependency_that_is_starting()
+    {
+        var plane = new Volumes.VolumeCluster(Formats.Version05).Plane;
+        var db = plane.AddService("db", 1);
+        var app = plane.AddService("app", 1, spec => spec with
+        {
+            Labels = spec.Labels.Add(ServiceOptions.DependsOn.Label, "db:healthy"),
+            Template = spec.Template with { Restart = new() { MaxAttempts = 3 } },
+        });
+        plane.Converge();
+        foreach (var task in plane.Running(db).Concat(plane.Running(app)))
+            plane.Report(task, TaskState.Failed);
+        plane.Advance(TimeSpan.FromMinutes(1));
+        plane.Settle();
+        Assert.That(plane.Wanted(app).Single().IsReleased, Is.False);
+        plane.Converge();
+        Assert.That(plane.Running(app), Has.Length.EqualTo(1));
     }
 
     [Test]

@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "1e0365a752b557702e4aa1ba62c15325a67d664d95bb9c1032d9dace7c2bd025";
+    private const string Fingerprint = "e76a94f57299e0eb2b9520107ab44a63a1fe36ee353a7c7016240874a84d853c";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()

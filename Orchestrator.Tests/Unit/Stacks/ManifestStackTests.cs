@@ -5,6 +5,7 @@ using Orchestrator.Client.Stacks;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Tests.Support.CommandLine;
+using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
 using static Orchestrator.Tests.Unit.Kubernetes.ManifestCluster;
 
@@ -55,8 +56,7 @@ public sealed class ManifestStackTests
         Assert.That(cluster.Service("shop_web").Spec.Template.Pod!.Containers.Single().Container.Secrets.Single().Id, Is.EqualTo(secret.Id));
         await cluster.OkAsync(Deploy, Deployment("web"));
         Assert.That(cluster.Service("shop_web").Spec.Template.Pod, Is.Null);
-        await cluster.CompleteUpdateAsync("shop_web");
-        await cluster.OkAsync(Deploy, Deployment("web"));
+        await cluster.Host.CompleteDeploymentsAsync();
         Assert.That(cluster.Secrets().Concat(cluster.ServiceNames()), Is.Empty, "pruned");
     }
 
@@ -139,7 +139,7 @@ public sealed class ManifestStackTests
         await cluster.OkAsync(Deploy, Shop);
         var outcome = await cluster.RunAsync(Deploy, Deployment("web"));
         Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Ok));
-        Assert.That(outcome.Error, Does.Contain("kept secret shop_db.password"));
+        Assert.That(outcome.Error, Does.Match("Pruned once .*shop_db.password"));
         Assert.That(cluster.State.Secrets, Has.Count.EqualTo(1));
     }
 

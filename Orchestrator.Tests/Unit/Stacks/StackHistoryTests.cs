@@ -4,6 +4,7 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Kubernetes.ManifestCluster;
@@ -44,10 +45,12 @@ public sealed class StackHistoryTests
             """));
         AssertVersion(1);
         Assert.That(_cluster.Service("shop_web").UpdateStatus!.State, Is.EqualTo(UpdateState.RollbackStarted));
-        var index = State.Index;
+        await _cluster.Host.CompleteDeploymentsAsync();
+        var services = State.Services;
         await DeployAsync(1);
         await _cluster.OkAsync($"{Rollback} --to 1");
-        Assert.That(State.Index, Is.EqualTo(index));
+        await _cluster.Host.CompleteDeploymentsAsync();
+        Assert.That(State.Services, Is.SameAs(services));
         Assert.That(await _cluster.OkAsync("stack history shop"), Does.Match(@"3 \* .* rollback to revision 1")
             .And.Contain("~ service shop_web: ContainerSpec.Image: web:1 -> web:2").And.Contain("- service shop_only1"));
         await _cluster.OkAsync(Rollback);
@@ -57,6 +60,7 @@ public sealed class StackHistoryTests
     [Test]
     public async Task The_same_command_completes_an_interrupted_rollback([Range(1, 6)] int writes)
     {
+        await UseOlderManagerAsync();
         await DeployAsync(1, 2);
         await InterruptAsync(writes, Rollback);
         await _cluster.OkAsync(Rollback);
@@ -67,6 +71,7 @@ public sealed class StackHistoryTests
     [Test]
     public async Task An_interrupted_deployment_is_never_the_target([Values(4, 7)] int writes, [Values] bool isRepeated)
     {
+        await UseOlderManagerAsync();
         await DeployAsync(1);
         await InterruptAsync(writes, Deploy, Compose(2));
         Assert.That(await StatusesAsync(), Is.EqualTo("1 deployed, 2 unfinished"));
@@ -78,17 +83,23 @@ public sealed class StackHistoryTests
     }
 
     [Test]
-    public async Task The_last_successful_deployment_outlives_any_number_of_failed_ones([Values] bool rollsBack)
+    public async Task The_last_successful_deployment_outlives_any_number_of_failed_ones([Values] bool rollsBack, [Values] bool isOlder)
     {
+        if (isOlder)
+            await UseOlderManagerAsync();
         await DeployAsync(1);
         for (var version = 2; version <= 14; version++)
         {
-            await DeployAsync(version);
+            await _cluster.OkAsync(Deploy, Compose(version));
             var web = _cluster.Service("shop_web");
             var paused = web.UpdateStatus! with { State = UpdateState.Paused, HasFailed = true };
             await _cluster.Host.ApplyAsync(rollsBack
                 ? [.. Revisions.Back(State, web, "failed", web.Meta.UpdatedAt)]
                 : [Change.Update(web with { UpdateStatus = paused })]);
+            web = _cluster.Service("shop_web");
+            if (rollsBack)
+                await _cluster.Host.ApplyAsync(
+                    Change.Update(web with { UpdateStatus = web.UpdateStatus! with { State = UpdateState.RollbackCompleted } }));
         }
         Assert.That(await StatusesAsync(), Does.StartWith("1 deployed, 5 failed").And.EndWith("14 failed"));
         await _cluster.OkAsync(Rollback);
@@ -98,6 +109,7 @@ public sealed class StackHistoryTests
     [Test]
     public async Task A_rollback_skips_a_deployment_whose_new_service_never_started([Values] bool recovers)
     {
+        await UseOlderManagerAsync();
         await DeployAsync(1, 2);
         await _cluster.Host.AddTaskAsync(_cluster.Service("shop_only2"), 1, TaskState.Failed);
         if (recovers)
@@ -126,6 +138,7 @@ public sealed class StackHistoryTests
     [Test]
     public async Task A_stack_without_history_can_be_rolled_back_after_its_next_deployment()
     {
+        await UseOlderManagerAsync();
         await DeployAsync(1);
         await _cluster.Host.ApplyAsync(Change.Delete(State.All(StoredKinds.StackRevisions).Values.Single()));
         Assert.That(await _cluster.RefusedAsync(ExitCode.NotFound, Rollback), Does.Contain("no history yet"));
@@ -140,8 +153,9 @@ public sealed class StackHistoryTests
     {
         await DeployAsync(1, 2);
         await _cluster.OkAsync("service scale -d shop_web=5");
-        Assert.That((await _cluster.RunAsync(Rollback)).Error, Does.Contain("keeps them as revision 3"));
-        AssertVersion(1);
+        Assert.That((await _cluster.RunAsync(Rollback)).Error, Does.Contain("revision 3"));
+        Assert.That(_cluster.Service("shop_web").Spec.Mode.Replicas, Is.EqualTo(1));
+        AssertVersion(2);
         await _cluster.OkAsync($"{Rollback} --to 3");
         Assert.That(_cluster.Service("shop_web").Spec.Mode.Replicas, Is.EqualTo(5));
     }
@@ -171,10 +185,14 @@ public sealed class StackHistoryTests
     [Test]
     public async Task Pruned_secrets_and_service_names_return_and_go_with_the_stack()
     {
-        await _cluster.OkAsync(Deploy, Manifests("old"));
-        await _cluster.OkAsync(Deploy, Manifests("new"));
+        foreach (var name in new[] { "old", "new" })
+        {
+            await _cluster.OkAsync(Deploy, Manifests(name));
+            await _cluster.Host.CompleteDeploymentsAsync();
+        }
         Assert.That(_cluster.Secrets(), Is.EqualTo(["shop_new.key"]));
         await _cluster.OkAsync(Rollback);
+        await _cluster.Host.CompleteDeploymentsAsync();
         var secret = State.Secrets[_cluster.Service("shop_old").Spec.Template.Container.Secrets.Single().Id.Value];
         Assert.That(Text(secret), Is.EqualTo("old"));
         Assert.That(_cluster.ServiceNames(), Is.EqualTo(["shop_old"]));
@@ -198,16 +216,19 @@ public sealed class StackHistoryTests
     {
         await DeployAsync(1);
         await _cluster.OkAsync(Deploy, "services: { other: { image: other:1 } }");
+        await _cluster.Host.CompleteDeploymentsAsync();
         await _cluster.OkAsync("secret rm shop_token");
         Assert.That(await _cluster.RefusedAsync(ExitCode.NotFound, Rollback), Does.Contain("secret create shop_token FILE"));
         await _cluster.OkAsync("secret create shop_token -", "hidden1");
         await _cluster.OkAsync(Rollback);
+        await _cluster.Host.CompleteDeploymentsAsync();
         AssertVersion(1);
     }
 
     [Test]
     public async Task The_history_goes_with_the_last_object_or_with_the_namespace()
     {
+        await UseOlderManagerAsync();
         await _cluster.OkAsync(Deploy, "services: { web: { image: web:1 } }");
         await _cluster.OkAsync("service rm shop_web");
         Assert.That(State.All(StoredKinds.StackRevisions), Is.Not.Empty);
@@ -283,7 +304,16 @@ public sealed class StackHistoryTests
     private async Task DeployAsync(params int[] versions)
     {
         foreach (var version in versions)
+        {
             await _cluster.OkAsync(Deploy, Compose(version));
+            await _cluster.Host.CompleteDeploymentsAsync();
+        }
+    }
+
+    private async Task UseOlderManagerAsync()
+    {
+        await _cluster.DisposeAsync();
+        _cluster = await StartOlderAsync();
     }
 
     private void AssertVersion(int version)

@@ -1,3 +1,5 @@
+using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Stacks;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
@@ -12,6 +14,13 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     private IReadOnlyList<ObservedService> _last = [];
+    private DeploymentStatusDto? _status;
+
+    /// <summary>If set, the leader decides the outcome, and the services are observed only for the output.</summary>
+    public ulong? Revision { get; init; }
+
+    /// <summary>The wait has ended, but the deployment continues after the promotion of its canaries.</summary>
+    public bool AwaitsPromotion => _status?.State == DeploymentStatusDto.Paused;
 
     /// <summary>A failure suggests <c>stack rollback</c>, because other services may have changed too.</summary>
     public bool IsDeployment { get; init; }
@@ -47,23 +56,53 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
 
         async Task<bool> PollAsync(CancellationToken token)
         {
+            // First, so that the observation explains the outcome.
+            _status = Revision is { } number ? await ReadStatusAsync(number, token) : null;
             var seen = (await reader.ReadAllAsync(label, token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
-            if (trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name)) is { } gone)
+            var gone = trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name));
+            if (_status?.State == DeploymentStatusDto.Superseded)
+                throw Superseded(gone);
+            if (_status is null && gone is not null)
                 throw new CliException(ExitCode.NotFound, $"service {gone} was removed during the deployment");
-            _last = [.. trackers.Select(pair => Judge(seen[pair.Key], pair.Value))];
+            _last =
+                [.. trackers.Where(one => seen.ContainsKey(one.Key)).Select(one => Judge(seen[one.Key], one.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
-            if (_last.Any(service => service.IsOver))
+            if (_status is null ? _last.Any(service => service.IsOver) : _status.State == DeploymentStatusDto.Failed)
                 throw Failed();
-            return _last.All(service => service.IsConverged);
+            if (_status is null)
+                return _last.All(service => service.IsConverged);
+            ServiceUpdateCalls.Warn(run, _status.Warnings);
+            return _status.State != DeploymentStatusDto.Running;
         }
     }
+
+    private async Task<DeploymentStatusDto> ReadStatusAsync(ulong number, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.GetDeploymentAsync(stack, number, ct);
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            throw new CliException(ExitCode.NotFound, $"stack {stack} was removed during the deployment");
+        }
+    }
+
+    private CliException Superseded(string? removed) => new(
+        removed is null ? ExitCode.NotConverged : ExitCode.NotFound,
+        $"revision {Revision} of stack {stack} was superseded by {_status!.Message}",
+        removed is null ? null : $"service {removed} was removed during the deployment",
+        $"Nothing further is pruned. See: swarmnet stack history {stack}");
 
     private ObservedService Judge(Observation seen, ConvergenceTracker tracker)
     {
         var progress = ProgressEvaluator.Evaluate(seen);
-        return new ObservedService(seen, progress, tracker.Step(seen, progress, run.Now));
+        var verdict = tracker.Step(seen, progress, run.Now);
+        if (_status?.State == DeploymentStatusDto.Succeeded && verdict.Kind != VerdictKind.Converged)
+            verdict = new Verdict(VerdictKind.Converged);
+        return new ObservedService(seen, progress, verdict);
     }
 
     /// <summary>The others go on, and may wait for this one for ever.</summary>
@@ -74,13 +113,17 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             .. _last.Where(service => service.IsOver)
                 .Select(service => ConvergenceWatcher.Failed(service.Seen, service.Verdict, service.Progress)),
         ];
+        var undo = $"Undo the whole deployment: swarmnet stack rollback {stack}";
+        if (failed.Length == 0)
+            return new CliException(
+                ExitCode.NotConverged, InertText.Of(_status!.Message ?? ""), null,
+                $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
         foreach (var other in failed[..^1])
             run.Hints.Apply(other).WriteTo(run.Error);
         var last = failed[^1];
         if (!IsDeployment || !_last.Any(one => one.Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack))
             return last;
-        return new CliException(last.ExitCode, last.Message, last.Where,
-            $"{last.Fix}\nUndo the whole deployment: swarmnet stack rollback {stack}");
+        return new CliException(last.ExitCode, last.Message, last.Where, $"{last.Fix}\n{undo}");
     }
 
     private CliException TimedOut(TimeSpan timeout)
@@ -93,7 +136,8 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             string.Join('\n', missing.Select(service =>
                 $"{service.Seen.Name}: {service.Progress.Done} of {service.Progress.Total} tasks"
                 + (ConvergenceWatcher.Reasons(service.Progress) is { } why ? $"\n  {why.Replace("\n", "\n  ",
-                    StringComparison.Ordinal)}" : ""))),
+                    StringComparison.Ordinal)}" : ""))
+                .Concat(_status?.Message is { } reason ? [InertText.Of(reason)] : [])),
             $"The deployment continues in the background. See: swarmnet stack ps {stack}");
     }
 }

@@ -13,6 +13,18 @@ public sealed record DeploymentDto
 
     /// <summary>Also report where the tasks of new services would run.</summary>
     public bool Placement { get; set; }
+
+    /// <summary>The name of the stack. A submission requires it.</summary>
+    public string? Stack { get; set; }
+
+    /// <summary>
+    /// The <see cref="FeaturesDto.Index"/> from before the client read the stack. The requests are refused with
+    /// <c>deployment_outdated</c> if another deployment has changed the stack since.
+    /// </summary>
+    public ulong? Basis { get; set; }
+
+    /// <summary>The images that were built for this deployment, as the specs name them.</summary>
+    public IReadOnlyList<string>? BuiltImages { get; set; }
 }
 
 public sealed record DeploymentRequestDto
@@ -43,6 +55,9 @@ public sealed record DeploymentRequestDto
 
     /// <summary>Update the service even if its spec is unchanged.</summary>
     public bool Force { get; set; }
+
+    /// <summary>The value of the route's header <c>X-Registry-Auth</c>.</summary>
+    public string? RegistryAuth { get; set; }
 }
 
 public static class DeploymentPhases
@@ -63,6 +78,55 @@ public sealed record DeploymentPlanDto
 
     /// <summary>One for each request.</summary>
     public IReadOnlyList<DeploymentResultDto> Results { get; set; } = [];
+
+    /// <summary>After a submission: the numbers of the stack's revisions to follow, by namespace.</summary>
+    public IReadOnlyDictionary<string, ulong>? Revisions { get; set; }
+
+    /// <summary>After a submission: those that concern no single request.</summary>
+    public IReadOnlyList<string>? Warnings { get; set; }
+}
+
+/// <summary>How far the deployment of a stack's revision is.</summary>
+public sealed record DeploymentStatusDto
+{
+    public const string Running = "running";
+    public const string Paused = "paused";
+    public const string Succeeded = "succeeded";
+    public const string Failed = "failed";
+    public const string Superseded = "superseded";
+
+    /// <summary>
+    /// <c>running</c>, <c>paused</c> while canaries await their promotion, <c>succeeded</c>, <c>failed</c> or
+    /// <c>superseded</c>.
+    /// </summary>
+    public string State { get; set; } = "";
+
+    /// <summary>What it waits for, why it has failed, or which revision has superseded it.</summary>
+    public string? Message { get; set; }
+
+    /// <summary>The number of the revision that has superseded it.</summary>
+    public ulong? Successor { get; set; }
+
+    public IReadOnlyList<string>? Warnings { get; set; }
+}
+
+/// <summary>The image that a service keeps in a deployment without a build.</summary>
+public sealed record DeployedImageDto
+{
+    public string Service { get; set; } = "";
+
+    /// <summary>As the Compose file has it.</summary>
+    public string Name { get; set; } = "";
+
+    public string Image { get; set; } = "";
+
+    public IReadOnlyList<PlatformDto>? Platforms { get; set; }
+
+    /// <summary>A deployment has built it.</summary>
+    public bool Built { get; set; }
+
+    /// <summary>The number of the last successful revision; absent if the service has the image now.</summary>
+    public ulong? Revision { get; set; }
 }
 
 public sealed record DeploymentResultDto
@@ -78,8 +142,19 @@ public sealed record DeploymentResultDto
     public PlacementPlanDto? Placement { get; set; }
 
     public IReadOnlyList<string>? Warnings { get; set; }
+
+    /// <summary>The response to <c>bind paths</c>.</summary>
+    public BoundPathsDto? Paths { get; set; }
+
+    /// <summary>The service already has the spec.</summary>
+    public bool Skipped { get; set; }
+
+    /// <summary>The leader removes the object when the deployment's services are ready.</summary>
+    public bool Deferred { get; set; }
 }
 
+[JsonSerializable(typeof(DeploymentStatusDto))]
+[JsonSerializable(typeof(IReadOnlyList<DeployedImageDto>))]
 [JsonSerializable(typeof(DeploymentDto))]
 [JsonSerializable(typeof(DeploymentPlanDto))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

@@ -13,6 +13,9 @@ public sealed record FeaturesDto
 
     /// <summary>The log format that all managers know; 0 on a worker, and before version 0.4.</summary>
     public int ClusterFormat { get; set; }
+
+    /// <summary>The index of the manager's state; 0 on a worker, and before version 0.5.</summary>
+    public ulong Index { get; set; }
 }
 
 [JsonSerializable(typeof(FeaturesDto))]

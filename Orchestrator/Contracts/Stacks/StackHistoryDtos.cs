@@ -14,7 +14,9 @@ public sealed record StackRevisionDto
     [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 
-    /// <summary><c>deployed</c>, <c>failed</c>, <c>unfinished</c>, or <c>external</c> for other commands' changes.
+    /// <summary>
+    /// <c>deployed</c>, <c>failed</c>, <c>superseded</c>, <c>unfinished</c>, or <c>external</c> for other commands'
+    /// changes.
     /// </summary>
     public string Status { get; set; } = "";
 
@@ -53,6 +55,9 @@ public sealed record StackChangeDto
 
     /// <summary>Only in the history.</summary>
     public IReadOnlyList<SpecChangeDto>? Fields { get; set; }
+
+    /// <inheritdoc cref="DeploymentResultDto.Deferred"/>
+    public bool Deferred { get; set; }
 }
 
 /// <summary>The changes that return a stack to a revision.</summary>
@@ -67,6 +72,9 @@ public sealed record StackRollbackDto
     public IReadOnlyList<string> Services { get; set; } = [];
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
+
+    /// <summary>The number of the revision to follow; absent in a plan.</summary>
+    public ulong? Deployment { get; set; }
 }
 
 public sealed record IgnoredHostAccessDto

@@ -19,6 +19,12 @@ internal sealed class BackupCatalog(StateSnapshot state)
     public static JobSchedule? ScheduleOf(BackupPolicy policy) =>
         JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out _) ? schedule : null;
 
+    /// <summary>The changes that remove a policy and end its backups. A restore continues.</summary>
+    public IEnumerable<Change> Remove(BackupPolicy policy) => Runs.SelectMany(runs => runs)
+        .Where(run => PolicyOf(run.Namespace, run.Volume)?.Key == policy.Key && (run.IsOver || !run.IsRestore))
+        .Select(run => run.IsOver ? Change.Delete(run) : Change.Update(run with { Error = "the policy was removed" }))
+        .Prepend(Change.Delete(policy));
+
     public static string Describe(string space, string volume) =>
         volume.Length == 0 ? "the cluster state" : $"volume {Namespaces.Qualify(space, volume)}";
 

@@ -66,13 +66,13 @@ internal static class AuthServers
 
     /// <summary>In all namespaces.</summary>
     public static IEnumerable<Service> UsersOf(StateSnapshot state, ServiceId server) =>
-        LinksOf(state)[server].Select(link => link.User).Distinct().Select(id => state.Unscoped.Service(id)!);
+        LinksOf(state)[server].Where(link => !link.IsEarlier).Select(link => link.User).Distinct()
+            .Select(id => state.Unscoped.Service(id)!);
 
     /// <summary>The ids of the services at both ends of each address that resolves differently.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
     {
-        if (!RouteClaims.Owners(before, RouteClaims.OnForwardAuth).Any()
-            && !RouteClaims.Owners(after, RouteClaims.OnForwardAuth).Any())
+        if (!UsersIn(before).Any() && !UsersIn(after).Any())
             return [];
         if (ReferenceEquals(before.Services, after.Services) && ReferenceEquals(before.Networks, after.Networks)
             && ReferenceEquals(before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames)))
@@ -88,11 +88,25 @@ internal static class AuthServers
 
     private static ILookup<ServiceId, Link> LinksOf(StateSnapshot snapshot) =>
         LinksByServer.GetValue(snapshot.Unscoped, static state => (
-            from user in RouteClaims.Owners(state, RouteClaims.OnForwardAuth)
-            from address in GatewayOptions.AuthAddressesOf(user.Spec.Labels)
+            from user in UsersIn(state)
+            let current = GatewayOptions.AuthAddressesOf(user.Spec.Labels).ToList()
+            from address in current.Union(EarlierAddressesOf(state, user))
             let server = Resolve(state, user, address).Server
             where server is not null
-            select new Link(user.Id, address.Url, server)).ToLookup(link => link.Server.Service));
+            select new Link(user.Id, address.Url, server, !current.Contains(address)))
+            .ToLookup(link => link.Server.Service));
+
+    private static IEnumerable<Service> UsersIn(StateSnapshot state) => RouteClaims
+        .Owners(state, RouteClaims.OnForwardAuth).UnionBy(RouteClaims.Owners(state, RouteClaims.OnEarlierRules), IdOf);
+
+    private static ServiceId IdOf(Service service) => service.Id;
+
+    /// <summary>Those that <see cref="ServedSpecs"/> may hold. Tasks must not affect the cached links.</summary>
+    private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service user) =>
+        state.Claims.ContainsKey(RouteClaims.OnEarlierRules + user.Key)
+            ? state.RevisionsOf(user.Id).Select(revision => revision.Spec.Labels)
+                .Append(user.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
+            : [];
 
     private static string SpaceOf(Service user, AuthAddress address) =>
         address.Namespace is null ? user.Namespace : Namespaces.ToStored(address.Namespace);
@@ -117,5 +131,5 @@ internal static class AuthServers
         state.In(one.Namespace).NetworksOf(one.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(other.Namespace).NetworksOf(other.Spec).Select(own => own.Id), own => own.Id).Any();
 
-    private sealed record Link(ServiceId User, string Url, AuthServer Server);
+    private sealed record Link(ServiceId User, string Url, AuthServer Server, bool IsEarlier);
 }

@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// A rollback of tasks keeps the service's later labels. This restores those options for domains, the mesh and network
-/// policies that cannot work with the earlier tasks. Pure.
+/// A rollback of tasks keeps the service's later labels. This restores the access rules of the earlier tasks, and those
+/// options for domains, the mesh and network policies that cannot work with them. Pure.
 /// </summary>
 internal static class DomainRollback
 {
@@ -19,7 +19,8 @@ internal static class DomainRollback
         var template = TemplateIdentity.Canonical(tasks.Spec);
         var last = state.RevisionsOf(tasks.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
-        var fitted = WithPorts(merged, last);
+        var routed = ServedSpecs.LastOf(state, tasks.ServiceId, tasks.Number);
+        var fitted = AccessRules.Restore(WithPorts(merged, routed), routed);
         if (!CanBeServed(state, fitted, last))
             fitted = With(merged, last, GatewayRules.DependsOnProxy);
         if (CanBeEnforced(state, fitted))
@@ -37,15 +38,30 @@ internal static class DomainRollback
             spec = With(spec, last, label => label == HttpOptions.Ports.Label);
         if (!hasDomains)
             return spec;
-        spec = With(spec, last, label => label == GatewayOptions.Port.Label);
+        spec = With(spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
+        var items = RouteOptions.Scoped.Of(spec).RemoveAll(IsBackendTls);
+        if (items.Length < RouteOptions.Scoped.Of(spec).Length || RouteOptions.Scoped.Of(last).Any(IsBackendTls))
+            spec = ScopedOptions.WithItems(spec, items.Concat(RouteOptions.Scoped.Of(last).Where(IsBackendTls)));
         var earlier = ItemsOf(last).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
-        var items = ItemsOf(spec);
-        var restored = Array.ConvertAll(items, item => earlier[domains.Type.ItemKey!(item)].FirstOrDefault(item));
-        return restored.SequenceEqual(items) ? spec
+        var routes = ItemsOf(spec);
+        var restored = Array.ConvertAll(
+            routes, item => earlier[domains.Type.ItemKey!(item)].FirstOrDefault() ?? WithEarlierPort(item));
+        return restored.SequenceEqual(routes) ? spec
             : restored.SequenceEqual(ItemsOf(last)) ? With(spec, last, label => label == domains.Label)
             : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
 
         string[] ItemsOf(ServiceSpec one) => OptionTypes.SplitItems(domains.TextIn(one)!, allowsCommas: false);
+
+        string WithEarlierPort(string item)
+        {
+            var (name, all) = (domains.Type.ItemKey!(item), domains.Of(spec));
+            if (all.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
+                || TargetPorts.Counterpart(added, all, domains.Of(last)) is not { } old || old.Port == added.Port)
+                return item;
+            return old.Port > 0 ? $"{name}={old.Port}" : name;
+        }
+
+        static bool IsBackendTls(ScopedOption item) => item.Option == RouteOptions.BackendTls;
     }
 
     private static bool CanBeServed(StateSnapshot state, ServiceSpec spec, ServiceSpec last) =>

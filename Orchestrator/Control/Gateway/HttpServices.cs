@@ -48,10 +48,6 @@ internal static class HttpServices
             .Select(route => route with { Tls = CertificateSources.Of(state, service, route.Host) }),
     ];
 
-    /// <summary>The <see cref="RoutedTask.HttpPort"/> of a task.</summary>
-    /// <returns>0 if the service has no domain that needs it, or if the port is unknown or ambiguous</returns>
-    public static int InferredPort(StateSnapshot state, ServiceTask task) => TargetPorts.Of(state, task);
-
     /// <returns>the text of the secret's current version, or null if there is none or it is not text</returns>
     public static string? SecretText(StateSnapshot state, string space, string name)
     {

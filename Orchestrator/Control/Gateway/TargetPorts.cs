@@ -65,18 +65,69 @@ internal static class TargetPorts
         ?? 0;
 
     /// <returns>0 if the port is not needed, unknown or ambiguous</returns>
-    public static int Of(StateSnapshot state, ServiceTask task)
+    public static int Of(StateSnapshot state, ServiceTask task) =>
+        state.Service(task.ServiceId) is { } service ? Of(state, service, task) : 0;
+
+    /// <inheritdoc cref="Of(StateSnapshot, ServiceTask)"/>
+    public static int Of(StateSnapshot state, Service service, ServiceTask task)
     {
-        if (state.Service(task.ServiceId) is not { } service || !IsNeeded(service.Spec))
+        if (!IsNeeded(service.Spec))
             return 0;
         if (task.Revision == service.TemplateRevision)
             return Declared(service.Spec) is > 0 and var port ? port
                 : task.Status.Detected is null ? Remembered(state, service, task.Revision)
                 : Detected(state, task);
-        // An update may change the program and its port together: old tasks keep the port of their program.
-        return Declared(LastSpecOfProgram(state, task)) is > 0 and var earlier ? earlier
-            : Detected(state, task) is > 0 and var found ? found
-            : Declared(service.Spec);
+        var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
+        int[] candidates =
+        [
+            Declared(earlier), Detected(state, task), Declared(service.Spec),
+            .. GatewayOptions.Domains.Of(earlier).Select(route => route.Port),
+        ];
+        return Array.Find(candidates, candidate => candidate > 0);
+    }
+
+    /// <summary>An update may change a program and its port together, so old tasks keep their ports.</summary>
+    /// <returns>only for the routes whose own port or protocol would be wrong</returns>
+    public static ImmutableArray<RouteTarget> TargetsOf(StateSnapshot state, Service service, ServiceTask task)
+    {
+        // Former routes have the ports of an earlier version.
+        if ((task.Revision == service.TemplateRevision && service.FormerRoutes is null)
+            || !GatewayOptions.Domains.IsSet(service.Spec))
+            return [];
+        var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
+        if (!GatewayOptions.Domains.IsSet(earlier) || ReferenceEquals(earlier, service.Spec))
+            return [];
+        var (routes, own) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(earlier));
+        var inferred = Of(state, service with { Spec = earlier }, task);
+        var targets = ImmutableArray.CreateBuilder<RouteTarget>();
+        foreach (var route in routes)
+        {
+            if (Counterpart(route, routes, own) is not { } old)
+                continue;
+            var (port, usesTls) = (old.Port > 0 ? old.Port : inferred, UsesTls(earlier, old));
+            if (port > 0 && (port != (route.Port > 0 ? route.Port : Of(state, service, task))
+                || usesTls != UsesTls(service.Spec, route)))
+                targets.Add(new() { Host = route.Host, Path = route.Path, Port = port, UsesTls = usesTls });
+        }
+        return targets.ToImmutable();
+
+        static bool UsesTls(ServiceSpec spec, HttpRoute route) =>
+            RouteOptions.BackendTls.Read(ScopedOptions.LabelsAt(spec, route.Host, route.Path));
+    }
+
+    /// <summary>
+    /// The earlier route whose port the old tasks have for these requests. A new route follows another one with its
+    /// port. If the version has only that port, it stands for the only port of the earlier version.
+    /// </summary>
+    /// <returns>null if the route adds a port, on which the old tasks may listen too</returns>
+    public static HttpRoute? Counterpart(
+        HttpRoute route, ImmutableArray<HttpRoute> routes, ImmutableArray<HttpRoute> earlier)
+    {
+        var byName = earlier.ToLookup(GatewayOptions.NameOf);
+        var siblings = routes.Where(other => other.Port == route.Port).ToList();
+        var named = siblings.Prepend(route).SelectMany(other => byName[GatewayOptions.NameOf(other)]).FirstOrDefault();
+        var haveOnePort = siblings.Count == routes.Length && Only(earlier.Select(other => other.Port)) is not null;
+        return named ?? (haveOnePort ? earlier[0] : null);
     }
 
     /// <summary>
@@ -101,16 +152,6 @@ internal static class TargetPorts
         { Exposed: > 0 and var exposed } => exposed,
         _ => Only(Listening(state, task)) ?? 0,
     };
-
-    private static ServiceSpec LastSpecOfProgram(StateSnapshot state, ServiceTask task)
-    {
-        var own = state.SpecOf(task);
-        var program = own.Template.Container;
-        var last = state.RevisionsOf(task.ServiceId).Last(revision => revision.Spec.Template.Container is var other
-            && other.Image == program.Image && other.Command.SequenceEqual(program.Command)
-            && other.Args.SequenceEqual(program.Args) && other.Env.SequenceEqual(program.Env));
-        return last.Spec;
-    }
 
     private static int? Only(IEnumerable<int> ports) => ports.Distinct().Take(2).ToArray() is [var only] ? only : null;
 }

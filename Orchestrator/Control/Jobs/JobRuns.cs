@@ -1,5 +1,6 @@
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
@@ -96,9 +97,14 @@ internal static class JobRuns
             : [Change.Update(service with { Meta = service.Meta.Touched(plan.Now), Job = next })];
     }
 
-    /// <summary>Removing a failed job would release the updates that it holds back.</summary>
+    /// <summary>A deployment needs the outcome. Removing a failed job would release the updates it holds.</summary>
     private static bool IsAwaited(TaskPlan plan, Service job)
     {
+        if (DeploymentLifecycle.Await(plan.State, job))
+        {
+            plan.WakeAt(plan.Now + OneShots.Poll);
+            return true;
+        }
         if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !plan.State.Services.Values
             .SelectMany(other => UpdateGate.Awaited(plan.State, other)).Any(awaited => awaited.Id == job.Id))
             return false;

@@ -51,6 +51,10 @@ internal sealed class InUse(StateSnapshot state)
     public IEnumerable<Service> ServicesOf(TaskFile file) => Specs.Where(use => SpecReferences.Include(use.Spec, file))
         .Select(use => use.Service).DistinctBy(service => service.Id);
 
+    /// <summary>By a service, a backup or a DNS provider.</summary>
+    public bool IsUsed(TaskFile file) => ServicesOf(file).Any() || DnsDomainsOf(file).Any()
+        || BackupPolicyOf(file) is not null || BackupRunOf(file) is not null;
+
     public IEnumerable<Service> ServicesOf(NetworkId network) =>
         ByNetwork[network.Value].DistinctBy(service => service.Id);
 

@@ -59,10 +59,15 @@ internal static class HeldResources
     private static bool IsAnyStopping(TaskPlan plan) =>
         plan.Tasks.Any(task => RollingUpdate.IsStopping(plan.State, task));
 
+    private static HashSet<TaskSlot> Placeable(
+        TaskPlan plan, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped) =>
+        Placeable(plan.State, plan.Now, waiting, stopped);
+
     /// <summary>Pending tasks of other services compete, as they will in the real decision.</summary>
-    private static HashSet<TaskSlot> Placeable(TaskPlan plan, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped)
+    /// <param name="waiting">of one service</param>
+    public static HashSet<TaskSlot> Placeable(
+        StateSnapshot state, DateTimeOffset now, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped)
     {
-        var state = plan.State;
         var ids = waiting.Select(task => task.Id).ToHashSet();
         var ended = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
             .SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
@@ -71,12 +76,12 @@ internal static class HeldResources
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)
             .Select(task => Change.Update(StopPermit.Retire(task with
             {
-                Meta = task.Meta.Touched(plan.Now), Status = task.Status with { State = TaskState.Shutdown },
+                Meta = task.Meta.Touched(now), Status = task.Status with { State = TaskState.Shutdown },
             })));
         var assumed = StateStore.After(state, new Transaction { Changes = [.. ended] }, out _) ?? state;
         return
         [
-            .. new Scheduler().Decide(assumed, plan.Now, state.Index).Placed
+            .. new Scheduler().Decide(assumed, now, state.Index).Placed
                 .Where(placed => ids.Contains(placed.Task.Id)).Select(placed => placed.Task.Place),
         ];
     }

@@ -5,6 +5,9 @@ namespace Orchestrator.Control.Services;
 /// <summary>Whether and when an ended task is followed by another.</summary>
 internal static class Restarts
 {
+    /// <summary>A slot that has failed so often in a row is not about to be ready.</summary>
+    public const int CrashLoop = 3;
+
     /// <summary>
     /// Where doubling starts from when the user asked for no delay: the second restart in a row waits this long.
     /// </summary>

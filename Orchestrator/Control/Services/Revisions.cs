@@ -71,6 +71,10 @@ internal static class Revisions
             PreviousRegistryAuth = state.Level < Formats.Images ? ""
                 : keepsWayBack ? old.PreviousRegistryAuth : old.RegistryAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
+            AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
+            ManualMaintenance = state.Level < Formats.Version05
+                ? []
+                : MaintenancePages.ManualAfter(old, next.Spec, begins == UpdateState.Updating && !isDeployment),
             UpdateStatus = goesOn ? continued : StatusAfter(state, old, next, template, begins, message, now),
         });
         yield return Change.Create(revision);
@@ -79,6 +83,13 @@ internal static class Revisions
         foreach (var named in NamedBy(state, next.Spec))
             yield return named;
     }
+
+    /// <summary>The service has returned to its earlier tasks, because its update has failed or was aborted.</summary>
+    public static bool WasRolledBack(Service service) => service is
+    {
+        PreviousRevision: null,
+        UpdateStatus.State: UpdateState.RollbackStarted or UpdateState.RollbackPaused or UpdateState.RollbackCompleted,
+    };
 
     /// <summary>Earlier failures no longer count. A canary stage stays, and its analysis starts again.</summary>
     private static UpdateStatus? Resumed(UpdateStatus? status, DateTimeOffset now) => status switch

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
@@ -25,6 +26,8 @@ public static class ServiceReconciler
         var own = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.Failure();
         if (!own.IsEmpty)
             return new Decision(own, null);
+        if (OneShots.AwaitedBy(context.State, service) is not null)
+            plan.WakeAt(plan.Now + OneShots.Poll);
         Failover.Apply(plan, progress);
         switch (service.Spec.Mode.Kind)
         {

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
@@ -14,9 +15,13 @@ internal static class StartGate
     /// <returns>for what they wait; null when they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, Service service)
     {
+        if (OneShots.AwaitedBy(state, service) is { } running && !HasStarted(state, service))
+            return $"waiting for {running}";
         var order = ServiceOptions.DependsOn.Of(service.Spec);
-        if (order.IsEmpty || HasStarted(state, service))
+        if (order.IsEmpty)
             return null;
+        if (HasStarted(state, service))
+            return ReasonToDelayRestart(state, service);
         foreach (var after in order)
         {
             if (state.In(service.Namespace).ServiceMeant(after.Service) is not { } other)
@@ -27,15 +32,44 @@ internal static class StartGate
                 return after.Condition == StartCondition.Completed
                     ? $"waiting for {other.Spec.Name} to complete"
                     : $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
+            if (!isPostHook && after.Condition != StartCondition.Completed && IsReplacingTasks(other)
+                && (OneShots.Includes(state, service) || IsOneShot(state, service)))
+                return $"waiting for the update of {other.Spec.Name} to complete";
         }
         return null;
+    }
+
+    /// <summary>After a reboot, a service would use up its restart attempts while its database recovers.</summary>
+    private static string? ReasonToDelayRestart(StateSnapshot state, Service service)
+    {
+        if (service.Spec.Template.Restart?.MaxAttempts is null or 0
+            || state.TasksOf(service.Id).Values.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task)))
+            return null;
+        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
+            if (after.Condition != StartCondition.Completed
+                && state.In(service.Namespace).ServiceMeant(after.Service) is { } other
+                && !HasCome(state, other, after.Condition) && state.TasksOf(other.Id).Values.Any(IsAboutToServe))
+                return $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
+        return null;
+
+        // The service may work without a dependency that is stuck, or that keeps crashing.
+        bool IsAboutToServe(ServiceTask task) =>
+            task is { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } }
+            && (task.Status.State.IsTerminal()
+                ? !Restarts.IsLast(state, task)
+                : !NodeFitness.IsLost(state, task)
+                    && task.Status is ({ State: TaskState.Starting } or { Error: "" }));
     }
 
     /// <summary>Of tasks that earlier versions have started nobody knows since when they run.</summary>
     private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)
-        && !IsOneShot(state, service);
+        && !IsOneShot(state, service) && !OneShots.IsMigration(state, service);
+
+    /// <summary>A canary stage may last for days, and replaces no further task meanwhile.</summary>
+    private static bool IsReplacingTasks(Service service) =>
+        service.UpdateStatus is { IsUnderWay: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
     private static bool IsOneShot(StateSnapshot state, Service service) =>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -11,6 +12,15 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 internal static class TemplateIdentity
 {
+    private static readonly ConditionalWeakTable<ServiceSpec, byte[]> Versions = [];
+
+    /// <summary>Like <see cref="RunAlike"/>, but a forced restart makes no difference.</summary>
+    public static bool AreSameVersion(ServiceSpec one, ServiceSpec other) =>
+        ReferenceEquals(one, other) || VersionOf(one).AsSpan().SequenceEqual(VersionOf(other));
+
+    private static byte[] VersionOf(ServiceSpec spec) => Versions.GetValue(spec, static own =>
+        Canonical(WithoutPolicies(own with { Template = own.Template with { ForceUpdate = 0 } })));
+
     /// <summary>
     /// The stored revision that tasks of the spec have; null when none means the same. Always the oldest one, so that
     /// all tasks of the same meaning have the same number.

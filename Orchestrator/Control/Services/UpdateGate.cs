@@ -1,3 +1,4 @@
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 
@@ -5,15 +6,18 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Holds an update back until the jobs that the service depends on have completed their new run. Nothing is stored: the
-/// update continues as soon as a run succeeds. Rollbacks are never held. Pure.
+/// update continues as soon as a run succeeds. A rollback waits only for <see cref="Service.AwaitedTasks"/>. Pure.
 /// </summary>
 internal static class UpdateGate
 {
-    public static bool Holds(StateSnapshot state, Service service) => Awaited(state, service).Any();
+    public static bool Holds(StateSnapshot state, Service service) =>
+        Awaited(state, service).Any() || ReasonToSpareOneShot(state, service) is not null;
 
     /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
     {
+        if (ReasonToSpareOneShot(state, service) is { } reason)
+            return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
         if (Awaited(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
             return WithBlockedStops(state, service);
         var name = awaited.Spec.Name;
@@ -31,6 +35,9 @@ internal static class UpdateGate
                 .Select(after => state.In(service.Namespace).ServiceMeant(after.Service)).OfType<Service>()
                 .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
+
+    private static string? ReasonToSpareOneShot(StateSnapshot state, Service service) =>
+        service.UpdateStatus is { IsUnderWay: true } ? OneShots.AwaitedBy(state, service) : null;
 
     private static UpdateStatus? WithBlockedStops(StateSnapshot state, Service service)
     {

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
@@ -45,11 +46,15 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
 
     public bool Owns(IStoreObject value) => StackOf(value) == stack && ((INamespaced)value).Namespace == state.Scope;
 
+    /// <summary>Omits a maintenance page that was set by hand, so that no rollback starts or ends it.</summary>
+    /// <param name="omitted">objects that are about to be pruned</param>
     /// <returns>the revision with the present objects</returns>
-    public StackRevision RecordIn(StackRevision revision)
+    public StackRevision RecordIn(StackRevision revision, IEnumerable<PlannedRemoval>? omitted = null)
     {
-        var services = Services.OrderBy(service => service.Spec.Name, StringComparer.Ordinal).ToList();
-        var names = ServiceNames.Select(name => name.Spec).OrderBy(name => name.Name, StringComparer.Ordinal).ToList();
+        var keys = (omitted ?? []).Select(removal => removal.Key).ToHashSet(StringComparer.Ordinal);
+        var services = Kept(Services).OrderBy(service => service.Spec.Name, StringComparer.Ordinal).ToList();
+        var names = Kept(ServiceNames).Select(name => name.Spec).OrderBy(name => name.Name, StringComparer.Ordinal)
+            .ToList();
         var networks = services.SelectMany(service => service.Spec.Template.Networks)
             .Select(attachment => new NetworkId(attachment.Network)).Union(names.Select(name => name.Network))
             .Select(state.Network).OfType<SwarmNetwork>();
@@ -60,14 +65,15 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
             [
                 .. services.Select(service => new RecordedService
                 {
-                    Spec = service.Spec, Revision = service.Revision, RegistryAuth = service.RegistryAuth,
+                    Spec = MaintenancePages.WithoutManual(service), Revision = service.Revision,
+                    RegistryAuth = service.RegistryAuth,
                 }),
             ],
             ServiceNames = [.. names],
-            BackupPolicies = [.. BackupPolicies.Select(RecordedBackupPolicy.Of)],
+            BackupPolicies = [.. Kept(BackupPolicies).Select(RecordedBackupPolicy.Of)],
             Files =
             [
-                .. Files.OrderBy(file => file.Name, StringComparer.Ordinal).Select(file => new RecordedFile
+                .. Kept(Files).OrderBy(file => file.Name, StringComparer.Ordinal).Select(file => new RecordedFile
                 {
                     Id = file.Id, Name = file.Name, IsSecret = file is Secret, Number = file.Number,
                     Labels = file.Labels,
@@ -75,5 +81,7 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
             ],
             Networks = [.. networks.Select(network => new RecordedNetwork { Id = network.Id, Spec = network.Spec })],
         };
+
+        IEnumerable<T> Kept<T>(IEnumerable<T> all) where T : IStoreObject => all.Where(one => !keys.Contains(one.Key));
     }
 }

@@ -1,19 +1,14 @@
-using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// The history of one stack. A command opens a revision before its first change and closes it after its last, so a
-/// repeated command continues an interrupted one. Pure; one instance for each decision.
-/// </summary>
+/// <summary>The history of one stack. Pure; one instance for each decision.</summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class StackRevisions(StateSnapshot state, string stack)
 {
     private const int Kept = 10;
-
-    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 
     /// <summary>Oldest first.</summary>
     public IReadOnlyList<StackRevision> All => field ??=
@@ -26,42 +21,92 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
 
     public StackRevision? Open => Newest is { IsOpen: true } ? Newest : null;
 
+    /// <summary>Those whose deployments have not ended. Several have disjoint services, and prune nothing.</summary>
+    public IEnumerable<StackRevision> Active => All.Where(revision => revision.Deployment is { IsActive: true });
+
+    public StackRevision? LastSucceeded => All.LastOrDefault(one => one.HasSucceeded && !HasFailed(one));
+
     /// <summary>The default target of a rollback; null if there is none.</summary>
-    public ulong? Previous => Open?.RollbackTo ?? All.SkipLast(1).LastOrDefault(one => !one.HasFailed)?.Number;
+    public ulong? Previous
+    {
+        get
+        {
+            // A repeated command continues an unfinished rollback, instead of undoing it.
+            if (Newest is { RollbackTo: { } target } and ({ IsOpen: true } or { Deployment.WasReady: false }))
+                return target;
+            var earlier = All.SkipLast(1).ToList();
+            return (earlier.FindLast(one => one.HasSucceeded) ?? earlier.FindLast(one => !one.HasFailed))?.Number;
+        }
+    }
 
     /// <summary>Whether other commands have changed the stack since its newest revision.</summary>
-    public bool HasExternalChanges => Open is null && Differs(LastClosed, Objects.RecordIn(new() { Stack = stack }));
+    public bool HasExternalChanges => Open is null && Differs(LastClosed);
 
     private StackRevision? LastClosed => All.LastOrDefault(revision => !revision.IsOpen);
 
     private StackObjects Objects => new(state, stack);
 
-    public bool HasFailed(StackRevision revision) =>
-        revision.HasFailed || (revision.Number == Newest?.Number && HasFailedUpdate(revision));
+    private UntrackedRevisions Untracked => new(state, All);
 
-    /// <summary>Opens a revision, after recording the present state if the history lacks it.</summary>
+    public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
+
+    /// <summary>Removed files make no difference, because a deployment prunes them after it is recorded.</summary>
+    public static bool HaveSameObjects(StackRevision recorded, StackRevision present)
+    {
+        var files = recorded.Files.ToDictionary(file => file.Id);
+        return recorded.Services.Length == present.Services.Length
+            && recorded.Services.Zip(present.Services)
+                .All(pair => StackObjects.AreSame(pair.First.Spec, pair.Second.Spec))
+            && recorded.ServiceNames.Length == present.ServiceNames.Length
+            && recorded.ServiceNames.Zip(present.ServiceNames).All(pair => Canonical.Same(pair.First, pair.Second))
+            && recorded.BackupPolicies.Length == present.BackupPolicies.Length
+            && recorded.BackupPolicies.Zip(present.BackupPolicies).All(pair => Canonical.Same(pair.First, pair.Second))
+            && present.Files.All(file => files.TryGetValue(file.Id, out var old) && Canonical.Same(old, file));
+    }
+
+    public bool HasFailed(StackRevision revision) => revision.HasFailed
+        || (revision.Deployment is null && revision.Number == Newest?.Number && Untracked.HasFailedUpdate(revision));
+
+    /// <summary>The revision with the present objects, except for those that its deployment prunes.</summary>
+    public StackRevision Record(StackRevision revision)
+    {
+        var present = Objects.RecordIn(revision, revision.Deployment?.Removals);
+        return state.Level < Formats.Version05 ? present : DeployedImages.Record(present, LastClosed, All);
+    }
+
+    /// <summary>The closed revisions, and one for the present state if they lack it.</summary>
+    public List<StackRevision> WithPresentState(DateTimeOffset now)
+    {
+        var next = All.Where(one => !one.IsOpen).Select(one => IsBroken(one) ? AsFailed(one) : one).ToList();
+        if (!Differs(LastClosed))
+            return next;
+        var present = Record(Open ?? new StackRevision
+        {
+            Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(next),
+            IsExternal = true,
+        });
+        next.Add(Open is { RollbackTo: null } || Untracked.HasFailedUpdate(present) ? AsFailed(present) : present);
+        return next;
+
+        bool IsBroken(StackRevision one) => HasFailed(one)
+            || (one.Deployment is null && one.Number == Newest!.Number && Untracked.HasStuckUpdate(one, now));
+
+        static StackRevision AsFailed(StackRevision one) => one.HasFailed ? one : one with { HasFailed = true };
+    }
+
+    /// <summary>
+    /// Opens a revision for a client that sends its changes one by one. A repeated command continues it.
+    /// </summary>
     /// <param name="request">without a number and objects</param>
     public IEnumerable<Change> Begin(StackRevision request)
     {
         if (Open is not null && Open.RollbackTo == request.RollbackTo)
             return [];
-        var next = All.Where(one => !one.IsOpen).Select(one => IsBroken(one) ? AsFailed(one) : one).ToList();
-        var present = Objects.RecordIn(Open ?? request with
-        {
-            Number = NumberAfter(next), IsExternal = true, MadeBy = "", RollbackTo = null, OtherNamespaces = [],
-        });
-        if (Differs(LastClosed, present))
-            next.Add(Open is { RollbackTo: null } || HasFailedUpdate(present) ? AsFailed(present) : present);
-        next.Add(request with { Number = NumberAfter(next), IsOpen = true });
-        return Store(next);
-
-        bool IsBroken(StackRevision one) =>
-            HasFailed(one) || (one.Number == Newest!.Number && HasStuckUpdate(one, request.Meta.CreatedAt));
-
-        static StackRevision AsFailed(StackRevision one) => one.HasFailed ? one : one with { HasFailed = true };
+        var next = WithPresentState(request.Meta.CreatedAt);
+        return Store([.. next, request with { Number = NumberAfter(next), IsOpen = true }]);
     }
 
-    /// <summary>Records the present state. A command that changed nothing leaves no revision.</summary>
+    /// <summary>Records the present state after such a client's last change. No change leaves no revision.</summary>
     /// <param name="request">without a number and objects</param>
     public IEnumerable<Change> Finish(StackRevision request)
     {
@@ -69,28 +114,33 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         if (request.RollbackTo is not null && Open?.RollbackTo != request.RollbackTo)
             return [];
         var next = All.Where(one => !one.IsOpen).ToList();
-        var present = Objects.RecordIn(Open ?? request with { Number = NumberAfter(next) });
-        if (!HasSameObjects(LastClosed, present, excused: _ => false))
-            next.Add(present);
+        var present = Record(Open ?? request with { Number = NumberAfter(next) });
+        if (!HaveSameObjects(LastClosed ?? new() { Stack = stack }, present))
+            next.Add(Tracked(present));
         else if (next.Count > 0 && IsRetry(next[^1]))
-            next[^1] = next[^1] with { HasFailed = false, Services = present.Services };
+            next[^1] = Tracked(next[^1] with { HasFailed = false, Services = present.Services });
         return Store(next);
 
-        bool IsRetry(StackRevision last) =>
-            last.Services.Zip(present.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
+        bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
+            && last.Services.Zip(present.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
+
+        StackRevision Tracked(StackRevision revision) => state.Level < Formats.Version05
+            ? revision
+            : DeploymentLifecycle.Tracked(
+                revision, next.Where(one => one.Number < revision.Number), request.Meta.CreatedAt);
     }
 
-    private static ulong NumberAfter(List<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
-
     /// <summary>Makes these the stored revisions, except for those that expire.</summary>
-    private IEnumerable<Change> Store(List<StackRevision> next)
+    public IEnumerable<Change> Store(List<StackRevision> next)
     {
         // However many deployments fail, the last successful one stays.
         ulong?[] needed =
         [
-            next.SkipLast(1).LastOrDefault(one => !one.HasFailed)?.Number, next.Find(one => one.IsOpen)?.RollbackTo,
+            next.SkipLast(1).LastOrDefault(one => one.HasSucceeded)?.Number,
+            next.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
         ];
-        var expired = next.Where(one => !one.IsOpen).SkipLast(Kept).Where(one => !needed.Contains(one.Number));
+        var expired = next.Where(one => !one.IsOpen).SkipLast(Kept)
+            .Where(one => !needed.Contains(one.Number) && (one.IsExternal || one.Deployment is not { IsActive: true }));
         var kept = next.ExceptBy(expired.Select(one => one.Number), one => one.Number).ToList();
         List<Change> changes = [];
         foreach (var revision in kept)
@@ -102,62 +152,22 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
             state, stack, [.. All.ExceptBy(kept.Select(one => one.Number), one => one.Number)]));
     }
 
-    /// <summary>An automatic rollback belongs to the deployment that failed.</summary>
-    private bool Differs(StackRevision? recorded, StackRevision present) =>
-        !HasSameObjects(recorded, present, excused: WasRolledBack);
-
-    /// <summary>Removed files make no difference, because a deployment prunes them after it is recorded.</summary>
-    private static bool HasSameObjects(
-        StackRevision? recorded, StackRevision present, Func<RecordedService, bool> excused)
+    /// <summary>
+    /// Some differences belong to the revision: objects that it has not pruned, an automatic rollback, and a job that
+    /// has expired.
+    /// </summary>
+    private bool Differs(StackRevision? recorded)
     {
-        recorded ??= new() { Stack = present.Stack };
-        var files = recorded.Files.ToDictionary(file => file.Id);
-        return recorded.Services.Length == present.Services.Length
-            && recorded.Services.Zip(present.Services)
-                .All(pair => StackObjects.AreSame(pair.First.Spec, pair.Second.Spec) || excused(pair.First))
-            && recorded.ServiceNames.Length == present.ServiceNames.Length
-            && recorded.ServiceNames.Zip(present.ServiceNames).All(pair => Canonical.Same(pair.First, pair.Second))
-            && recorded.BackupPolicies.Length == present.BackupPolicies.Length
-            && recorded.BackupPolicies.Zip(present.BackupPolicies).All(pair => Canonical.Same(pair.First, pair.Second))
-            && present.Files.All(file => files.TryGetValue(file.Id, out var old) && Canonical.Same(old, file));
+        recorded ??= new() { Stack = stack };
+        var present = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
+        var excused = recorded.Services.Where(IsExcused).Select(one => one.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        return !HaveSameObjects(Without(recorded), Without(present));
+
+        StackRevision Without(StackRevision revision) =>
+            revision with { Services = revision.Services.RemoveAll(one => excused.Contains(one.Spec.Name)) };
+
+        bool IsExcused(RecordedService one) => state.ServiceNamed(one.Spec.Name) is null
+            ? ServiceOptions.TimeToLive.IsSet(one.Spec)
+            : Untracked.WasRolledBack(one);
     }
-
-    /// <summary>A rollback leaves a failed one-shot service as it is, and has not failed because of it.</summary>
-    private IEnumerable<RecordedService> SentBy(StackRevision revision) =>
-        revision.RollbackTo is not null && All.LastOrDefault(one => one.Number < revision.Number) is { } earlier
-            ? revision.Services.ExceptBy(
-                earlier.Services.Select(one => (one.Spec.Name, one.Revision)), one => (one.Spec.Name, one.Revision))
-            : revision.Services;
-
-    private bool HasFailedUpdate(StackRevision revision) => SentBy(revision).Any(recorded => WasRolledBack(recorded)
-        || IsFailedAddition(revision, recorded)
-        || (state.ServiceNamed(recorded.Spec.Name) is { } service && service.Revision == recorded.Revision
-            && UpdateGate.StatusOf(state, service) is { HasFailed: true }));
-
-    /// <summary>Users give up on a version that never becomes ready long before its deadline fails it.</summary>
-    private bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
-    {
-        if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus.State: UpdateState.Updating } service
-            || service.Revision != recorded.Revision)
-            return false;
-        var tasks = state.TasksOf(service.Id).Values.Where(new UpToDate(state, service).Is).ToList();
-        return !tasks.Exists(task => task.Status.Serves || task.Status.State == TaskState.Complete)
-            && tasks.Exists(task => task.Status.State >= TaskState.Starting && now - task.Meta.CreatedAt > StuckAfter);
-    });
-
-    /// <summary>A service that the revision added to the stack has no update that could fail.</summary>
-    private bool IsFailedAddition(StackRevision revision, RecordedService recorded)
-    {
-        if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus: null, Job: null } service)
-            return false;
-        var tasks = state.TasksOf(service.Id).Values;
-        return tasks.Any(TaskEnds.HasFailed)
-            && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown)
-            && All.LastOrDefault(one => one.Number < revision.Number) is { } earlier
-            && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
-    }
-
-    private bool WasRolledBack(RecordedService recorded) =>
-        state.ServiceNamed(recorded.Spec.Name) is { PreviousRevision: null } service
-        && service.Revision == recorded.Revision + 1;
 }

@@ -96,7 +96,7 @@ public static class Claim
             yield return OnPrimaries(address.Network) + service.Key;
         foreach (var port in service.IngressPorts)
             yield return Port(port);
-        foreach (var claim in RouteIndex.ClaimsOf(service))
+        foreach (var claim in RouteIndex.ClaimsOf(service).Concat(RouteClaims.Of(service)))
             yield return claim;
         foreach (var claim in FeatureIndex.ClaimsOf(service))
             yield return claim;

@@ -159,6 +159,8 @@ public static class Formats
     internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
     {
         { UpdateStatus: { StoredReason: not UpdateReason.None } or { StoredWait.Length: > 0 } } => Version05,
+        { AwaitedTasks.IsEmpty: false } or { ManualMaintenance.IsEmpty: false } => Version05,
+        { PendingRoutes.IsEmpty: false } or { FormerRoutes: not null } => Version05,
         { PrimaryAddresses.IsEmpty: false } => DataSafety,
         { UpdateStatus: { From: not null } or { Slots: not 0 } } or { Job: not null } => Lifecycle,
         { PreviousRegistryAuth.Length: > 0 } => Images,
@@ -174,10 +176,16 @@ public static class Formats
         _ => Lowest,
     });
 
+    internal static int OfStackRevision(StackRevision revision) =>
+        revision.Deployment is null && revision.BuiltImages.IsEmpty
+        && revision.Services.All(service => service.RolledBackImage is null)
+            ? DataSafety
+            : Version05;
+
     internal static int OfTask(ServiceTask task) => task switch
     {
         { Status: { StoredDetails: not null } or { StoredTrial: not TrialHolder.None } } => Version05,
-        { Status.HasUnappliedUploads: true } => Version05,
+        { Status: { HasUnappliedUploads: true } or { AwaitsLongRequest: true } } => Version05,
         { Eviction.StoredCause: not StopCause.Unknown } => Version05,
         { StartsAfter: not null } or { IsIsolated: true } => DataSafety,
         { Status.IsPrimary: true } or { PromotionIndex: > 0 } => DataSafety,

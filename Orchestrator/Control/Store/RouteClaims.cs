@@ -1,9 +1,26 @@
+using Orchestrator.Core.Options;
+
 namespace Orchestrator.Control.Store;
 
-/// <summary>Finds the services whose domains use a config or forward authentication.</summary>
+/// <summary>Finds the services whose routes depend on other objects.</summary>
 internal static class RouteClaims
 {
     public const string OnForwardAuth = "route-auth/";
+
+    /// <summary>Services with <see cref="Service.FormerRoutes"/>.</summary>
+    public const string OnFormerRoutes = "route-former/";
+
+    /// <summary>Services whose earlier access rules may still apply.</summary>
+    public const string OnEarlierRules = "route-earlier/";
+
+    public static IEnumerable<string> Of(Service service)
+    {
+        if (service.FormerRoutes is not null)
+            yield return OnFormerRoutes + service.Key;
+        if (service.FormerRoutes is not null || (service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true }
+            && GatewayOptions.Domains.IsSet(service.Spec)))
+            yield return OnEarlierRules + service.Key;
+    }
 
     public static string OnConfig(string space, string name) => $"route-config/{space}/{name.ToLowerInvariant()}/";
 

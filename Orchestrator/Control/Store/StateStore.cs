@@ -135,20 +135,21 @@ public sealed class StateStore : IStateMachine
         var builder = new StateBuilder(state, transaction.Changes.Length);
         builder.Level = Math.Max(builder.Level, transaction.Format);
         foreach (var change in transaction.Changes)
-            if ((refusal = Check(builder, change, out var stored)) is not null
+            if ((refusal = Check(builder, change, index, out var stored)) is not null
                 || (refusal = Make(builder, change, stored, index)) is not null)
                 return null;
         refusal = null;
         return builder.Build(index);
     }
 
-    private static Refusal? Check(StateBuilder builder, Change change, out IStoreObject? stored)
+    private static Refusal? Check(StateBuilder builder, Change change, ulong index, out IStoreObject? stored)
     {
         if (!builder.TryFind(change.Table, change.Key, out stored))
             return change is { Kind: ChangeKind.Put, BasedOn: 0 } ? null : Refused(RefusalKind.Missing, change);
         if (change.BasedOn == 0)
             return Refused(RefusalKind.Exists, change);
-        return stored.Meta.Version == change.BasedOn ? null : Refused(RefusalKind.Stale, change);
+        var expected = change.BasedOn == Change.SameTransaction ? index : change.BasedOn;
+        return stored.Meta.Version == expected ? null : Refused(RefusalKind.Stale, change);
     }
 
     private static Refusal Refused(RefusalKind kind, Change change) => new(kind, $"{change.Table}/{change.Key}");

@@ -12,13 +12,23 @@ internal static class StoreEvents
         if (before.Level < Formats.Events && after.Level >= Formats.Events && before.Cluster is not null)
             return EventLog.Behind(after.Index, at);
         var batch = new EventBatch(before, after, at);
-        foreach (var change in transaction.Changes)
+        foreach (var change in FinalChanges(transaction))
             if (change.Kind != ChangeKind.Require)
                 StoredKinds.Of(change.Table).Events?.Emit(batch, change);
         if (transaction.Leader.Length > 0 && after.Nodes.GetValueOrDefault(transaction.Leader) is { } leader)
             EventRules.EmitNewLeader(batch, leader);
         return batch.ToLog();
     }
+
+    /// <summary>An object that is changed several times has one event.</summary>
+    private static ImmutableArray<Change> FinalChanges(Transaction transaction) =>
+        transaction.Changes.Any(static change => change.BasedOn == Change.SameTransaction)
+            ?
+            [
+                .. transaction.Changes.Where(change => change.Kind != ChangeKind.Require)
+                    .GroupBy(change => (change.Table, change.Key), (_, same) => same.Last()),
+            ]
+            : transaction.Changes;
 
     /// <summary>When it was proposed, or about that, when an older version did it; never back in time.</summary>
     private static DateTimeOffset MomentOf(EventLog events, Transaction transaction)

@@ -159,7 +159,7 @@ internal static class StoredKinds
         new(Table.Plugins, "plugin", Formats.Plugins) { Events = PluginEvents.Rule };
 
     public static readonly StoredKind<StackRevision> StackRevisions =
-        new(Table.StackRevisions, "stack revision", Formats.DataSafety);
+        new(Table.StackRevisions, "stack revision", Formats.DataSafety) { FieldFormat = Formats.OfStackRevision };
 
     public static readonly StoredKind<PrunedFile> PrunedFiles =
         new(Table.PrunedFiles, "pruned file", Formats.DataSafety);

@@ -24,6 +24,19 @@ public sealed record Transaction
     [Key(3)] public string Leader { get; init; } = "";
 
     public static Transaction Of(params ReadOnlySpan<Change> changes) => new() { Changes = [.. changes] };
+
+    /// <summary>Joins transactions that a scratch copy of the state has accepted one after another.</summary>
+    /// <param name="start">the index of the state before the first one</param>
+    public static Transaction Join(IEnumerable<Transaction> steps, ulong start) => new()
+    {
+        Format = Formats.Version05,
+        Changes =
+        [
+            .. steps.SelectMany(step => step.Changes)
+                .Where(change => change.BasedOn <= start || change.Kind != ChangeKind.Require)
+                .Select(change => change.BasedOn > start ? change with { BasedOn = Change.SameTransaction } : change),
+        ],
+    };
 }
 
 public enum ChangeKind
@@ -41,6 +54,9 @@ public enum ChangeKind
 [MessagePackObject]
 public sealed record Change
 {
+    /// <summary>As <see cref="BasedOn"/>: an earlier change of the transaction has written the object.</summary>
+    public const ulong SameTransaction = ulong.MaxValue;
+
     [Key(0)] public required ChangeKind Kind { get; init; }
 
     [Key(1)] public required Table Table { get; init; }

@@ -35,7 +35,7 @@ internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
     /// <summary>A command that runs for a writable web UI token.</summary>
     public static AccessRole WebUiCommand { get; } = new(
         WebUiViewer._grants,
-        Grant(Verb.Read, "image"),
+        Grant(Verb.Read, "api", "image"),
         Grant(Verb.Create, "config", "network", "secret", "service"),
         Grant(Verb.Update, "config", "node", "secret", "service"),
         Grant(Verb.Delete, "config", "network", "node", "secret", "service"),

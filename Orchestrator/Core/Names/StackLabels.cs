@@ -7,6 +7,9 @@ public static class StackLabels
     /// </summary>
     public const string Namespace = "com.docker.stack.namespace";
 
+    /// <summary>The stack of everything that <c>swarmnet apply</c> creates. It has no history.</summary>
+    public const string Applied = "applied";
+
     /// <summary>Of a service: its image as the file has it.</summary>
     public const string Image = "com.docker.stack.image";
 }

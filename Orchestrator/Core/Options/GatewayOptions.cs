@@ -116,7 +116,7 @@ public static class GatewayOptions
         Help = "Name of a cookie that keeps each browser on one task; an empty value removes it",
     };
 
-    internal static ServiceOption[] All =>
+    public static ServiceOption[] All =>
     [
         Domains, Port, Tls, Certificates, HttpsRedirect, Redirects, StripPrefix, Headers, BasicAuth, AllowedClients,
         StickyCookie, .. RouteOptions.All,

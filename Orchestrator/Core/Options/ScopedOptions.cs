@@ -45,7 +45,7 @@ public static class ScopedOptions
         if (domains.IsEmpty)
             return null;
         foreach (var item in RouteOptions.Scoped.Of(spec))
-            if (!domains.Any(route => Overlaps(item, route)))
+            if (!IsServed(item, domains))
                 return $"--domain-option: no domain of the service receives requests for {item.Route}: correct the "
                     + $"host or path, or remove the option (--domain-option-rm '{item.Key}')";
         if (ScopesOf(spec).Skip(MaxScopes).Any())
@@ -55,6 +55,26 @@ public static class ScopedOptions
                 return $"{option.Flag} requires --domain-forward-auth: add it, or remove the option "
                     + $"(--label-rm {option.Label})";
         return null;
+    }
+
+    /// <summary>Whether any of the domains receives requests to which the item applies.</summary>
+    public static bool IsServed(ScopedOption item, ImmutableArray<HttpRoute> domains) =>
+        domains.Any(route => Overlaps(item, route));
+
+    /// <summary>Replaces the items, and omits those that apply to none of the domains.</summary>
+    public static ServiceSpec WithItems(ServiceSpec spec, IEnumerable<ScopedOption> items)
+    {
+        var domains = GatewayOptions.Domains.Of(spec);
+        var served = items.Where(item => IsServed(item, domains)).ToList();
+        if (served.SequenceEqual(RouteOptions.Scoped.Of(spec)))
+            return spec;
+        var label = RouteOptions.Scoped.Label;
+        return spec with
+        {
+            Labels = served.Count == 0
+                ? spec.Labels.Remove(label)
+                : spec.Labels.SetItem(label, string.Join('\n', served)),
+        };
     }
 
     /// <summary>Whether the option is in effect for any path of the host.</summary>

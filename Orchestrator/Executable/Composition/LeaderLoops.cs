@@ -8,6 +8,7 @@ using Orchestrator.Control.Quotas;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Logging;
@@ -90,7 +91,7 @@ internal sealed class LeaderLoops
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
-            new SuspensionController(), new MemoryEvictionController(),
+            new SuspensionController(), new MemoryEvictionController(), new DeploymentController(),
             new AutoscaleController
             {
                 Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read,

@@ -48,6 +48,9 @@ public sealed record ManagerContext(
     /// <summary>The store is a scratch copy, and nothing outside of it may change.</summary>
     internal bool IsDryRun { get; init; }
 
+    /// <summary>The writes to the scratch copy will be stored together, unless one is refused.</summary>
+    internal bool IsSubmission { get; init; }
+
     /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
     internal Caller Caller { get; init; } = Caller.Local;
 

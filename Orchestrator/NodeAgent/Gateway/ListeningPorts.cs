@@ -57,15 +57,20 @@ internal static class ListeningPorts
     }
 
     /// <summary>
-    /// A node's proxy has a connection to the process. Proxies close their idle connections to a task before the task
-    /// is stopped, so this is a request in flight.
+    /// The remote addresses of the proxies' connections to the process. Proxies close their idle connections to a task
+    /// before the task is stopped, so each is a request in flight.
     /// </summary>
-    public static bool HaveProxiedRequests(int pid) => TableOf(pid) is { } table && HaveProxiedRequests(table);
+    public static IEnumerable<string> ProxiedRequestsOf(int pid) => ProxiedRequestsIn(TableOf(pid) ?? []);
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
-    public static bool HaveProxiedRequests(IReadOnlyCollection<string> table) =>
-        PortsOf(table.Where(IsFromProxy), (state, queues) => state == Established || IsUnserved(state, queues))
-            .Any(In(table).ToHashSet().Contains);
+    public static IEnumerable<string> ProxiedRequestsIn(IReadOnlyCollection<string> table)
+    {
+        var listening = In(table).ToHashSet();
+        return table.Where(line => IsFromProxy(line) && PortsOf([line], IsRequest).Any(listening.Contains))
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[2]);
+
+        static bool IsRequest(string state, string queues) => state == Established || IsUnserved(state, queues);
+    }
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static IEnumerable<uint> In(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);

@@ -163,6 +163,7 @@ internal static class ProxyConfigs
         Name = task.Name,
         Address = task.Addresses[0].Address,
         HttpPort = task.HttpPort,
+        Targets = task.Targets,
         Revision = task.Revision,
         IsSuspended = task.IsSuspended,
     };

@@ -248,6 +248,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>TCP ports on which it accepts connections from others; set by the agent's port scan only.</summary>
     public ImmutableArray<uint> Listening { get; init; } = [];
 
+    /// <summary>The peers of the requests through proxies. Only the result of a drain has them.</summary>
+    public ImmutableArray<string> Requests { get; init; } = [];
+
     /// <summary>What its users should know of its preparation; empty for nothing, and when it is only looked at.
     /// </summary>
     public string Notice { get; init; } = "";

@@ -62,7 +62,7 @@ internal static class InPlaceStepper
     /// <summary>Probe results of the previous run no longer count.</summary>
     public static TaskRecord Restarted(TaskRecord task) => task with
     {
-        RestartAt = null, Started = true, DrainingSince = null,
+        RestartAt = null, Started = true, DrainingSince = null, LongRequests = null,
         Unhealthy = false, IsReady = false, Unready = "", Lifeless = "", IsPrimary = false,
     };
 

@@ -48,10 +48,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         if (call is ScanPorts scan)
             return scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] };
         if (call is Step.Drain drain)
-            return (!drain.OnlyProxied && ListeningPorts.AreInUse(drain.Container.Pid, drain.OnlyUnserved))
-                || (drain.WaitsForProxies && ListeningPorts.HaveProxiedRequests(drain.Container.Pid))
-                    ? drain.Container
-                    : null;
+            return Drain(drain);
         var gate = GateOf(call);
         await gate.WaitAsync(ct);
         using var span = AgentInstruments.Begin(call, task.Assignment);
@@ -373,4 +370,18 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
 
     [LoggerMessage(LogLevel.Debug, "{Task}: {Call} took {Time}")]
     private static partial void LogDone(ILogger logger, string task, string call, TimeSpan time);
+
+    /// <returns>null if the container has no connection to wait for</returns>
+    private static ContainerObservation? Drain(Step.Drain drain)
+    {
+        var pid = drain.Container.Pid;
+        var requests = drain.WaitsForProxies ? ListeningPorts.ProxiedRequestsOf(pid).Except(drain.ExceptPeers) : [];
+        var found = drain.Container with
+        {
+            Requests = [.. drain.OnlyPeers.IsEmpty ? requests : requests.Intersect(drain.OnlyPeers)],
+        };
+        return !found.Requests.IsEmpty || (!drain.OnlyProxied && ListeningPorts.AreInUse(pid, drain.OnlyUnserved))
+            ? found
+            : null;
+    }
 }

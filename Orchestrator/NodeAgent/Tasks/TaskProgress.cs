@@ -39,7 +39,11 @@ public static class TaskProgress
         var task = view.Task.WithStatus(report.Status);
         if (report.RestartAt is not null)
             task = task with { RestartAt = report.RestartAt, ShortRuns = report.ShortRuns ?? task.ShortRuns };
-        return view with { Task = task };
+        if (report.LongRequests is not null)
+            task = task with { LongRequests = report.LongRequests };
+        return report.DrainingSince is null
+            ? view with { Task = task }
+            : new(task with { DrainingSince = report.DrainingSince }, ContainerFinding.Unknown);
     }
 
     /// <summary>While it is stopped for an answer, later ones do not count.</summary>
@@ -83,7 +87,10 @@ public static class TaskProgress
             {
                 Task = view.Task with { DrainingSince = view.Task.DrainingSince ?? drain.At },
                 Seen = view.Seen is ContainerFinding.Seen running
-                    ? running with { ProbedAt = drain.At, Answers = found is not null }
+                    ? running with
+                    {
+                        ProbedAt = drain.At, Answers = found is not null, Requests = found?.Requests ?? [],
+                    }
                     : view.Seen,
             };
         // A look between two tries of something else does not make the next pause shorter.

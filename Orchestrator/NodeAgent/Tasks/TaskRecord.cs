@@ -75,6 +75,9 @@ public sealed record TaskRecord
     /// <inheritdoc cref="TaskStatus.HasUnappliedUploads"/>
     [Key(21)] public bool HasUnappliedUploads { get; init; }
 
+    /// <summary>Null unless the task has returned to the routes while it was stopping.</summary>
+    [Key(22)] public LongRequests? LongRequests { get; init; }
+
     public bool IsStarting => Status.CurrentState < TaskState.Running;
 
     public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;

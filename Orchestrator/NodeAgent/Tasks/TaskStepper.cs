@@ -112,11 +112,14 @@ public static class TaskStepper
     {
         if (seen.Container.Pid == 0 || !MayDrain(task, now))
             return null;
+        if (LongRequests.Next(task, seen, now) is { } step)
+            return step;
         var waited = now - (task.DrainingSince ?? now);
         var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainLimit)
         {
             OnlyProxied = waited >= UnservedLimit,
             WaitsForProxies = waited < task.Grace,
+            ExceptPeers = task.LongRequests?.Peers ?? [],
         };
         if (task.DrainingSince is null || seen.ProbedAt is not { } looked)
             return drain;
@@ -129,7 +132,8 @@ public static class TaskStepper
     private static bool MayDrain(TaskRecord task, DateTimeOffset now) =>
         task is { Stopped: false, Unhealthy: false, Status.State: TaskState.Running }
         && LocalPorts.IsForItself(task.Assignment)
-        && (task.DrainingSince is not { } since || (now >= since && now < since + LongestDrain(task)));
+        && (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest
+            || (now >= since && now < since + LongestDrain(task)));
 
     private static TimeSpan LongestDrain(TaskRecord task) => task.Grace > UnservedLimit ? task.Grace : UnservedLimit;
 
@@ -376,6 +380,11 @@ public abstract record Step
 
         /// <summary>Requests through a proxy count, although their connections look idle.</summary>
         public bool WaitsForProxies { get; init; }
+
+        /// <summary>Unless it is empty, only the requests of these peers count.</summary>
+        public ImmutableArray<string> OnlyPeers { get; init; } = [];
+
+        public ImmutableArray<string> ExceptPeers { get; init; } = [];
     }
 
     /// <summary>Find the container whose id is not known, if there is one.</summary>
@@ -389,6 +398,12 @@ public abstract record Step
 
         /// <summary>If not null, the next <see cref="TaskRecord.ShortRuns"/>.</summary>
         public int? ShortRuns { get; init; }
+
+        /// <summary>If not null, the next <see cref="TaskRecord.LongRequests"/>.</summary>
+        public LongRequests? LongRequests { get; init; }
+
+        /// <summary>If not null, the drain starts again at this time.</summary>
+        public DateTimeOffset? DrainingSince { get; init; }
     }
 
     /// <summary>Nothing to do until something happens, or until that moment.</summary>
@@ -443,6 +458,9 @@ public abstract record ContainerFinding
 
         /// <summary>It takes connections at its ports.</summary>
         public bool Answers { get; init; }
+
+        /// <summary>The peers of the proxied requests that the last <see cref="Step.Drain"/> has found.</summary>
+        public ImmutableArray<string> Requests { get; init; } = [];
     }
 
     public sealed record NotLooked : ContainerFinding;

@@ -23,6 +23,14 @@ internal static class ExtensionRoutes
             Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
             Errors = [400],
         },
+        new("POST /swarmnet/v1/deployments", "submitDeployment", "Store the requests of a deployment as one change")
+        {
+            Description = "Each request needs the permission of its own route. If `Order` is empty, `Results` has the refusals "
+                + "and nothing was stored. Otherwise follow each of `Revisions` with `getDeployment`.",
+            Request = RouteBody.Of(DeploymentJson.Wire.DeploymentDto),
+            Response = RouteBody.Of(DeploymentJson.Wire.DeploymentPlanDto),
+            Errors = [400, 409],
+        },
         new("GET /swarmnet/v1/secret-drivers", "listSecretDrivers", "List the enabled secret provider plugins")
         {
             Response = RouteBody.Of(ExtensionJson.Wire.SecretDriversDto),

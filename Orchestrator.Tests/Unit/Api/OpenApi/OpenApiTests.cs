@@ -69,6 +69,8 @@ public sealed class OpenApiTests
         if (route.EndsWith("/replacement", StringComparison.Ordinal))
             await _host.SendAsync("DELETE", "/nodes/web?force=1");
         var query = route.EndsWith("/ignored-host-access", StringComparison.Ordinal) ? "?requested=devices" : "";
+        if (route.EndsWith("/deployment", StringComparison.Ordinal))
+            query = "?revision=1";
         if (route.EndsWith("/paths/nodes", StringComparison.Ordinal))
         {
             var nodes = new ScriptedNodes((_, _, stream) => ScriptedNodes.SendAsync(stream, new PathReport { HasAll = true }));
@@ -154,7 +156,7 @@ public sealed class OpenApiTests
             Name = "web", Issuer = "https://issuer.invalid", Audience = "web", SignIn = true, UserClaim = "sub", GroupsClaim = "groups",
         }));
         var service = _host.State.ServiceNamed("web")!;
-        await _host.ApplyAsync(Change.Create(new StackRevision { Stack = "web", Number = 1, Services = [new() { Spec = service.Spec }] }));
+        await _host.ApplyAsync(Change.Create(new StackRevision { Stack = "web", Number = 1, Services = [new() { Spec = service.Spec }], Deployment = new() }));
         _host.Logs.End((await _host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value)).Id);
         await _host.AddTaskAsync(service, 2, TaskState.Pending);
         foreach (var kind in new[] { "secrets", "configs" })

@@ -23,6 +23,23 @@ internal static class StackHistoryRoutes
         {
             Parameters = [Stack], Successes = [204], Errors = [409],
         },
+        new($"GET {Path}/deployment", "getDeployment", "Show the progress or outcome of a deployment")
+        {
+            Parameters = [Stack, new("revision", "Number of the deployment's revision.", "integer", Required: true)],
+            Response = RouteBody.Of(DeploymentJson.Wire.DeploymentStatusDto),
+            Errors = [400, 404],
+        },
+        new($"GET {Path}/images", "listStackImages", "List the images that a deployment without a build keeps")
+        {
+            Parameters = [Stack], Response = RouteBody.Of(DeploymentJson.Wire.IReadOnlyListDeployedImageDto),
+        },
+        new($"POST {Path}/rollback", "rollBackStack", "Store a rollback of a stack as one change")
+        {
+            Description = "The caller also needs the permissions of its changes. Follow `Deployment` with `getDeployment`.",
+            Parameters = [Stack, new("to", "Number of the revision. Default: the previous successful one.", "integer")],
+            Response = RouteBody.Of(StackHistoryJson.Wire.StackRollbackDto),
+            Errors = [400, 404, 409],
+        },
         new($"POST {Path}/begin", "beginStackRevision", "Open a revision before changing a stack")
         {
             Description = "To prune a secret or config and keep it for rollbacks, delete it with `retain=1`.",

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
@@ -25,6 +26,13 @@ internal sealed class Container(Assignment assignment)
     public TaskErrorKind? Interruption { get; set; }
 
     public bool Runs => State == ContainerState.Running;
+
+    /// <summary>0 if the program does not listen.</summary>
+    public int Port => PortOf(assignment.Template);
+
+    public static int PortOf(TaskTemplate template) => template.Container.Env
+        .Where(one => one.StartsWith("PORT=", StringComparison.Ordinal))
+        .Select(one => int.Parse(one[5..], CultureInfo.InvariantCulture)).FirstOrDefault();
 
     public void Exit(int code) => (State, ExitCode, Health) = (ContainerState.Exited, code, ContainerHealth.None);
 

@@ -1,4 +1,5 @@
 using Orchestrator.Control;
+using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
@@ -65,6 +66,8 @@ internal sealed class ControllerWork
     {
         if (applied is not { Accepted: true })
             _refused.Add(key);
+        if (applied?.Refusal is { Kind: not RefusalKind.Stale } refusal)
+            _cluster.Trace(() => $"a decision for {key} is refused: {refusal}");
         if (--_unanswered > 0)
             return;
         Settle();

@@ -33,6 +33,8 @@ internal static class Goal
             return service.Job!.Runs.Any(run => run.IsOpen && waiting.All(task => task.Run != run.Number))
                 ? $"{service.Id}: a run goes on"
                 : null;
+        if (wanted is [{ Status.State: TaskState.Complete } oneShot] && Restarts.IsLast(state, oneShot))
+            return null;
         var count = service.Spec.Mode.IsPerNode ? state.Nodes.Values.Count(node => node.TakesTasks) : (int)state.ReplicasOf(service);
         var places = wanted.Select(task => task.Place).Distinct().Count();
         wanted = [.. wanted.Except(waiting)];

@@ -31,7 +31,9 @@ internal sealed class Host
     /// <summary>Null unless the scenario models volumes and images.</summary>
     public HostStorage? Storage { get; set; }
 
-    public NodeDescription Description => Storage?.AddTo(BasicDescription) ?? BasicDescription;
+    public NodeDescription Description => Storage?.AddTo(BasicDescription) ?? (_cluster.HasGateway
+        ? BasicDescription with { Runtime = "docker", Abilities = HostStorage.AllAbilities, Networking = new() }
+        : BasicDescription);
 
     private NodeDescription BasicDescription => new()
     {

@@ -77,6 +77,8 @@ internal sealed class Rules(SimulatedCluster cluster)
                 Check(before, before.Tasks.GetValueOrDefault(key.Key), State.Tasks.GetValueOrDefault(key.Key));
             else if (key.Table == Table.Nodes && State.Nodes.TryGetValue(key.Key, out var node))
                 Check(before.Nodes.GetValueOrDefault(key.Key), node);
+            else if (key.Table == Table.StackRevisions && State.All(StoredKinds.StackRevisions).TryGetValue(key.Key, out var revision))
+                cluster.Trace(() => $"stack revision {revision.Number} {revision.RollbackTo}: {revision.Deployment?.State} {revision.Deployment?.Message}");
             else if (key.Table == Table.Services)
                 Note(State.Services.GetValueOrDefault(key.Key), key.Key);
     }

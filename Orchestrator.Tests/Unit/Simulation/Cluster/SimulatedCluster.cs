@@ -68,6 +68,9 @@ internal sealed class SimulatedCluster : IApplication
     /// <summary>The agents support namespaces, for services on the network <c>none</c>.</summary>
     public bool HasNamespaces { get; set; }
 
+    /// <summary>The agents support everything that routes need. A program listens on the port in its variable PORT.</summary>
+    public bool HasGateway { get; set; }
+
     /// <summary>A scenario's further controllers; each leader creates its own.</summary>
     public List<Func<IController>> MoreControllers { get; } = [];
 
@@ -112,6 +115,19 @@ internal sealed class SimulatedCluster : IApplication
         Rules.ForgetLog();
         _ = new World(Random.Next(), size: 1, isTraced: false, Adopt, Time);
         World.Heal();
+    }
+
+    /// <summary>Stores the first state of a log, and retries until it is committed.</summary>
+    public void Load(ImmutableArray<IStoreObject> objects)
+    {
+        if (Rules.State.Cluster is not null)
+            return;
+        var first = Transaction.Of([.. objects.Select(Change.Create)]) with { Format = Transaction.CurrentFormat };
+        SafetyViolation.Unless(
+            StateStore.After(StateSnapshot.Empty, first, out var refusal) is not null, "a state can be loaded",
+            () => $"{refusal}");
+        AnyManager()?.Propose(first, fence: 0, _ => { });
+        After(TimeSpan.FromSeconds(5), () => Load(objects));
     }
 
     /// <returns>an empty host, which has not started yet</returns>

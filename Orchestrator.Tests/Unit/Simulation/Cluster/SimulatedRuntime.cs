@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.NodeAgent.Gateway;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Tasks;
 
@@ -112,6 +113,9 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
             case Step.Stop stop:
                 Stop(Require(stop.ContainerId));
                 return null;
+            case Step.Probe or ScanPorts:
+                var scanned = Require(task.ContainerId);
+                return scanned.Observe() with { Listening = scanned is { Runs: true, Port: > 0 } ? [(uint)scanned.Port] : [] };
             case Step.Drain:
                 return null; // no connections
             case SuspendTask:

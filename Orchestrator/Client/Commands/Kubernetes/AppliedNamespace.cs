@@ -128,16 +128,21 @@ internal sealed class AppliedNamespace
     }
 
     /// <summary>
-    /// Stores the objects last. Until then, the same command computes the same differences, so running it again
-    /// completes it.
+    /// Stores the objects last. If the requests are sent one by one, the same command therefore computes the same
+    /// differences after an interruption, and completes it.
     /// </summary>
     public static async Task DeployAsync(IReadOnlyList<AppliedNamespace> spaces, bool isDryRun, CancellationToken ct)
     {
         var deployment = new StackDeployment(
-            [.. spaces.Select(space => space.Step)], TextWriter.Null, spaces.SelectMany(space => space.Writes()));
+            [.. spaces.Select(space => space.Step)], TextWriter.Null, spaces.SelectMany(space => space.Writes()))
+        {
+            Basis = isDryRun || spaces.Count == 0
+                ? null
+                : await spaces[0].Step.Existing.Api.GetDeploymentBasisAsync(ct),
+        };
         await deployment.ValidateAsync(isDryRun, ct);
         if (!isDryRun)
-            await deployment.SendAsync(deferred: [], ct);
+            await deployment.SendAsync(submissions: null, waits: false, ct);
     }
 
     /// <summary>Adds the removal of services and service names that were not applied.</summary>

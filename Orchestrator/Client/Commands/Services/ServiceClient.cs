@@ -76,6 +76,10 @@ internal static class ServiceClient
     public static Task RemoveServiceAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path("services", name), ct);
 
+    /// <summary>The other services of its stack stay, so they count as its users.</summary>
+    public static Task RemoveSingleServiceAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.DeleteAsync(ApiQuery.With(ApiQuery.Path("services", name), ("single", "true")), ct);
+
     public static Task<IReadOnlyList<RevisionDto>> ListRevisionsAsync(
         this ApiClient api, string id, CancellationToken ct) =>
         api.GetAsync(ApiQuery.Path(Extensions, id, "/revisions"), () => WireJson.Default.IReadOnlyListRevisionDto, ct);

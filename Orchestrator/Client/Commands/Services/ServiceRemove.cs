@@ -10,7 +10,7 @@ internal static class ServiceRemove
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
     {
-        await NameSearch.WithHintAsync(run, ServiceClient.Kind, name, run.Api.RemoveServiceAsync, ct);
+        await NameSearch.WithHintAsync(run, ServiceClient.Kind, name, run.Api.RemoveSingleServiceAsync, ct);
         run.Out.WriteLine(name);
     });
 }

@@ -1,64 +1,92 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Unless it is built, a service with <c>build</c> and no <c>image</c> keeps its deployed image.</summary>
+/// <summary>
+/// Unless it is built, a service with <c>build</c> keeps the image of the stack's last successful deployment. The tag
+/// may by now refer to a build that has failed, or to that of another stack.
+/// </summary>
 internal static class DeployedBuilds
 {
     /// <summary>Contacts the cluster only for such services, so other errors are reported without one.</summary>
     /// <exception cref="ComposeException">the files have errors</exception>
     public static async Task<StackPlan> PlanAsync(Invocation run, ComposeInput input, CancellationToken ct)
     {
-        var needed = new HashSet<string>(StringComparer.Ordinal);
+        var unnamed = new HashSet<string>(StringComparer.Ordinal);
+        StackPlan? plan = null;
         try
         {
-            return StackPlanner.Plan(input with { IsBuildDeployed = RecordAsMissing });
+            plan = StackPlanner.Plan(input with { IsBuildDeployed = RecordAsMissing });
         }
-        catch (ComposeException) when (needed.Count > 0)
+        catch (ComposeException) when (unnamed.Count > 0)
         {
-            var deployed = (await ListAsync(run, input.Name, ct)).ToLookup(
-                service => ImageChoice.Tagged(service.Spec.Labels!.GetValueOrDefault(StackLabels.Image, "")),
-                service => service.Spec.TaskTemplate!);
-            var plan = StackPlanner.Plan(input with { IsBuildDeployed = deployed.Contains });
-            foreach (var image in needed)
-                KeepImage(plan, image, deployed[image].First());
-            return plan;
+            // A service without "image" is valid only if it has been built before.
         }
+        if (plan is { BuildableImages.Count: 0 })
+            return plan;
+        // An image with a name of its own may also come from a registry, or from "image push".
+        var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
+            .Where(image => image.Built || unnamed.Contains(ImageChoice.Tagged(image.Name)))
+            .ToLookup(image => ImageChoice.Tagged(image.Name));
+        plan ??= StackPlanner.Plan(input with { IsBuildDeployed = deployed.Contains });
+        foreach (var spec in plan.Services.Select(service => service.Spec))
+            foreach (var container in spec.TaskTemplate.Containers())
+                if (container.Image is { } name && plan.BuildableImages.Contains(name)
+                    && deployed[ImageChoice.Tagged(name)].MaxBy(image => image.Service == spec.Name) is { } kept)
+                    Keep(run, spec, container, kept);
+        return plan;
 
         bool RecordAsMissing(string image)
         {
-            needed.Add(image);
+            unnamed.Add(image);
             return false;
         }
     }
 
-    /// <summary>The tag is not resolved again, because it may refer to a build that was rolled back.</summary>
-    private static void KeepImage(StackPlan plan, string image, TaskSpecDto deployed)
+    private static void Keep(Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto kept)
     {
-        foreach (var task in plan.Services.Select(service => service.Spec.TaskTemplate!))
-        {
-            if (task.ContainerSpec!.Image == image && deployed.Placement?.Platforms is { } platforms)
-            {
-                task.Placement ??= new PlacementDto();
-                task.Placement.Platforms ??= platforms;
-            }
-            foreach (var container in task.Containers().Where(container => container.Image == image))
-                container.Image = deployed.ContainerSpec!.Image;
-        }
+        container.Image = kept.Image;
+        if (container != spec.TaskTemplate!.ContainerSpec)
+            return;
+        if (kept.Platforms is { } platforms)
+            (spec.TaskTemplate.Placement ??= new PlacementDto()).Platforms ??= platforms;
+        if (kept.Revision is { } revision && kept.Service == spec.Name)
+            run.Error.WriteLine($"Warning: service {spec.Name} returns to the image of revision {revision}, the last "
+                + $"successful one. To deploy your present source, add {StackBuild.FlagName}");
     }
 
-    private static async Task<IReadOnlyList<ServiceDto>> ListAsync(Invocation run, string stack, CancellationToken ct)
+    /// <param name="isOptional">without the images, the files are refused with a clearer error</param>
+    private static async Task<IReadOnlyList<DeployedImageDto>> ListAsync(
+        Invocation run, string stack, bool isOptional, CancellationToken ct)
     {
         try
         {
-            return await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+            try
+            {
+                return await run.Api.ListDeployedImagesAsync(stack, ct);
+            }
+            catch (CliException e) when (PathClient.IsUnsupported(e))
+            {
+                // Before version 0.5, only the present images are known.
+                var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+                return [.. services.Select(ImageOf)];
+            }
         }
-        catch (CliException e)
+        catch (CliException e) when (isOptional)
         {
             run.Error.WriteLine($"Warning: the deployed images are unknown: {e.Message}");
             return [];
         }
     }
+
+    private static DeployedImageDto ImageOf(ServiceDto service) => new()
+    {
+        Service = service.Spec.Name!,
+        Name = service.Spec.Labels!.GetValueOrDefault(StackLabels.Image, ""),
+        Image = service.Spec.TaskTemplate!.ContainerSpec!.Image!,
+        Platforms = service.Spec.TaskTemplate.Placement?.Platforms,
+    };
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -9,14 +10,24 @@ internal static class DeploymentClient
     /// <summary>With this parameter, an update resumes a paused rollout and never promotes a canary.</summary>
     public const string DeployParameter = "deploy";
 
+    /// <summary>The first log format that stores deployments.</summary>
+    private const int DeploymentFormat = 18;
+
+    /// <summary>Call it before reading the stack.</summary>
+    /// <returns>the <see cref="DeploymentDto.Basis"/>; null while a manager is too old to store deployments</returns>
+    public static async Task<ulong?> GetDeploymentBasisAsync(this ApiClient api, CancellationToken ct) =>
+        await api.GetFeaturesAsync(ct) is { ClusterFormat: >= DeploymentFormat } features ? features.Index : null;
+
+    /// <param name="isSubmission">false only validates it</param>
     /// <returns>null if the deployment exceeds <see cref="DeploymentDto.MaxBytes"/></returns>
-    public static async Task<DeploymentPlanDto?> PlanDeploymentAsync(
-        this ApiClient api, DeploymentDto deployment, CancellationToken ct)
+    public static async Task<DeploymentPlanDto?> PostDeploymentAsync(
+        this ApiClient api, DeploymentDto deployment, bool isSubmission, CancellationToken ct)
     {
         var body = ApiBody.Of(deployment, DeploymentJson.Wire.DeploymentDto);
+        var path = isSubmission ? "/swarmnet/v1/deployments" : "/swarmnet/v1/deployments/plan";
         return body.Json.Length > DeploymentDto.MaxBytes
             ? null
-            : await api.PostAsync("/swarmnet/v1/deployments/plan", body, DeploymentJson.Wire.DeploymentPlanDto, ct);
+            : await api.PostAsync(path, body, DeploymentJson.Wire.DeploymentPlanDto, ct);
     }
 
     public static Task<ServiceUpdateResponseDto> DeployServiceAsync(

@@ -5,8 +5,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>The requests for the secrets, or for the configs, of one namespace.</summary>
-internal sealed class FileRequests(
-    NamespaceStep space, ArgumentKind kind, ImmutableArray<FileStep> files, TextWriter log)
+internal sealed class FileRequests(NamespaceStep space, ArgumentKind kind, ImmutableArray<FileStep> files)
 {
     private readonly Dictionary<string, string> _ids = new(FileIds.Before(files), StringComparer.Ordinal);
 
@@ -20,9 +19,13 @@ internal sealed class FileRequests(
         new(space.Run, $"remove {kind.Word}", file.Spec.Name!, ct => RemoveAsync(file, ct))
         {
             Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
-            Phase = DeploymentPhases.Finish,
+            Phase = DeploymentPhases.Finish, Lines = [$"Removing {kind.Word} {file.Spec.Name}"],
+            Query = new Dictionary<string, string> { ["retain"] = "1" },
             Tolerates = refusal => IsKept(refusal) && refusal.ConflictsWith.Count == 0,
         };
+
+    public static void WarnOfKept(Invocation run, string file, string? reason) =>
+        run.Error.WriteLine($"Warning: kept {file}: {reason}. Run the command again later to remove it.");
 
     private StackRequest Write(FileStep file, ComposePlace place)
     {
@@ -34,6 +37,7 @@ internal sealed class FileRequests(
         return new(space.Run, $"{verb} {kind.Word}", file.Name, ct => SendAsync(file, wanted, ct))
         {
             Subject = $"{kind.Word} {file.Name}", Place = place, Body = wanted,
+            Lines = [$"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Word} {file.Name}"],
             Query = Deferred(file) is { } names ? new Dictionary<string, string> { ["deferred"] = names } : null,
             Explain = refusal => refusal.ExitCode == ExitCode.Failed ? Explain(file, refusal) : refusal,
         };
@@ -64,7 +68,6 @@ internal sealed class FileRequests(
     private async Task SendAsync(FileStep file, TaskFileSpecDto wanted, CancellationToken ct)
     {
         var api = space.Run.Api;
-        log.WriteLine($"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Word} {file.Name}");
         if (file.Kind == FileStepKind.Create)
             _ids[file.Name] = (await api.CreateFileAsync(kind, wanted, ct)).Id;
         else if (file.Kind == FileStepKind.Replace)
@@ -75,15 +78,13 @@ internal sealed class FileRequests(
 
     private async Task RemoveAsync(TaskFileDto file, CancellationToken ct)
     {
-        log.WriteLine($"Removing {kind.Word} {file.Spec.Name}");
         try
         {
             await space.Run.Api.PruneFileAsync(kind, file.Id, ct);
         }
         catch (CliException e) when (IsKept(e))
         {
-            space.Run.Error.WriteLine(
-                $"Warning: kept {kind.Word} {file.Spec.Name}: {e.Message}. Run the command again later to remove it.");
+            WarnOfKept(space.Run, $"{kind.Word} {file.Spec.Name}", e.Message);
         }
     }
 

@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Old tasks serve during an update, and after a failed one. The services that they call are therefore removed only
-/// when the stack has converged.
+/// Old tasks serve during an update, and after a failed one. A <see cref="StepwiseDeployment"/> therefore removes the
+/// services that they call only when the stack has converged.
 /// </summary>
 internal static partial class LateRemovals
 {

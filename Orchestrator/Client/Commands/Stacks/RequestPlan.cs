@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Has a manager validate and order the requests of a deployment.</summary>
+/// <summary>Has a manager validate and order the requests of a deployment, and store them.</summary>
 internal static class RequestPlan
 {
     /// <summary>Above the manager's own limit, which allows for slow admission plugins.</summary>
@@ -14,33 +14,49 @@ internal static class RequestPlan
 
     /// <summary>Sets each <see cref="StackRequest.Result"/>.</summary>
     /// <param name="run">in a namespace that exists</param>
+    /// <param name="deployment">without the requests</param>
     /// <param name="source">for the error, such as "the manifests"</param>
-    /// <returns>the requests in the order to send them; null if the manager cannot validate them together</returns>
+    /// <returns>null if the manager cannot take the requests together</returns>
     /// <exception cref="CliException">lists all refusals</exception>
-    public static async Task<IReadOnlyList<StackRequest>?> ValidateAsync(
-        Invocation run, IReadOnlyList<StackRequest> requests, string source, bool withPlacement, CancellationToken ct)
+    public static async Task<DeploymentPlanDto?> PostAsync(
+        Invocation run, IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source,
+        bool isSubmission, CancellationToken ct)
     {
         if (requests.Count == 0)
-            return requests;
-        if (await RequestAsync(run, requests, withPlacement, ct) is not { } plan)
+            return new();
+        deployment = deployment with { Requests = Describe(requests, isSubmission) };
+        if (await RequestAsync(run, deployment, isSubmission, ct) is not { } plan)
             return null;
         foreach (var (request, result) in requests.Zip(plan.Results))
             request.Result = result;
         var refusals = new List<(StackRequest, CliException)>();
         foreach (var request in requests)
         {
-            if (request.Result is not { Status: { } status } result)
-                continue;
-            var refusal = ApiErrors.From((HttpStatusCode)status, result.Error, $"at {run.Address}", run.Address.Target);
-            if (request.Tolerates?.Invoke(refusal) != true)
+            if (RefusalOf(run, request) is { } refusal && request.Tolerates?.Invoke(refusal) != true)
                 refusals.Add((request, request.Explain(refusal)));
         }
         if (refusals.Count > 0)
             throw Refusal(refusals, source);
         return plan.Order.Count == requests.Count
-            ? [.. plan.Order.Select(index => requests[index])]
+            ? plan
             : throw new CliException(ExitCode.Failed, "the manager returned an incomplete plan, so nothing was sent");
     }
+
+    /// <exception cref="CliException">the request was refused</exception>
+    public static DeploymentResultDto ResultOf(StackRequest request) =>
+        RefusalOf(request.Run, request) is { } refusal ? throw refusal : request.Result!;
+
+    /// <summary>A client for requests that take longer with each write that they contain.</summary>
+    public static ApiClient ClientFor(Invocation run, int writes)
+    {
+        var timeout = run.Api.Timeout + (TimeoutPerRequest * writes);
+        return new(run.Address, run.Context.Clock) { Timeout = timeout < MaxTimeout ? timeout : MaxTimeout };
+    }
+
+    private static CliException? RefusalOf(Invocation run, StackRequest request) =>
+        request.Result is { Status: { } status } result
+            ? ApiErrors.From((HttpStatusCode)status, result.Error, $"at {run.Address}", run.Address.Target)
+            : null;
 
     private static CliException Refusal(List<(StackRequest Request, CliException Error)> refusals, string source)
     {
@@ -57,43 +73,47 @@ internal static class RequestPlan
     }
 
     private static async Task<DeploymentPlanDto?> RequestAsync(
-        Invocation run, IReadOnlyList<StackRequest> requests, bool withPlacement, CancellationToken ct)
+        Invocation run, DeploymentDto deployment, bool isSubmission, CancellationToken ct)
     {
-        var timeout = run.Api.Timeout + (TimeoutPerRequest * requests.Count);
-        using var api = new ApiClient(run.Address, run.Context.Clock)
-        {
-            Timeout = timeout < MaxTimeout ? timeout : MaxTimeout,
-        };
+        using var api = ClientFor(run, deployment.Requests!.Count);
         try
         {
-            var plan = await api.PlanDeploymentAsync(Describe(requests, withPlacement), ct);
-            if (plan is null)
+            var plan = await api.PostDeploymentAsync(deployment, isSubmission, ct);
+            if (plan is null && !isSubmission)
                 run.Error.WriteLine($"Warning: the changes exceed {DeploymentDto.MaxBytes >> 20} MiB, so services are "
                     + "validated one by one, and a refusal may leave a partial deployment.");
             return plan;
         }
-        // A role that only writes secrets or removes services does not need the permission "plan service".
+        // A role that only writes secrets or removes services needs no permission to plan or update services.
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, run.Address) || e.Status == 403)
         {
             return null;
         }
+        catch (CliException e) when (isSubmission && e.Code == ErrorCodes.TooLarge)
+        {
+            StepwiseDeployment.WarnOfSize(run);
+            return null;
+        }
     }
 
-    private static DeploymentDto Describe(IReadOnlyList<StackRequest> requests, bool withPlacement)
+    private static List<DeploymentRequestDto> Describe(IReadOnlyList<StackRequest> requests, bool withCredentials)
     {
         var indexes = requests.Index().ToDictionary(pair => pair.Item, pair => pair.Index);
-        var described = requests.Select(request => new DeploymentRequestDto
-        {
-            Action = request.Action,
-            Namespace = request.Run.Address.Namespace,
-            Name = request.Name,
-            Body = DeploymentClient.ToJson(request.Body),
-            Query = request.Query,
-            Phase = request.Phase,
-            After = [.. request.After.Select(other => indexes[other])],
-            Optional = request.Tolerates is not null,
-            Force = request.IsForced,
-        });
-        return new DeploymentDto { Requests = [.. described], Placement = withPlacement };
+        return
+        [
+            .. requests.Select(request => new DeploymentRequestDto
+            {
+                Action = request.Action,
+                Namespace = request.Run.Address.Namespace,
+                Name = request.Name,
+                Body = DeploymentClient.ToJson(request.Body),
+                Query = request.Query,
+                Phase = request.Phase,
+                After = [.. request.After.Select(other => indexes[other])],
+                Optional = request.Tolerates is not null,
+                Force = request.IsForced,
+                RegistryAuth = withCredentials ? request.RegistryAuth : null,
+            }),
+        ];
     }
 }

@@ -2,31 +2,31 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Creates or updates one service of a deployment.</summary>
-internal sealed class ServiceSender(Invocation run, ServiceStep step, TextWriter log)
+/// <summary>Creates or updates one service of a <see cref="StepwiseDeployment"/>.</summary>
+internal sealed class ServiceSender(Invocation run, ServiceStep step)
 {
     private const int MaxUpdateAttempts = 5;
 
     /// <param name="spec">with the ids of its secrets and configs</param>
     /// <param name="isStale">an earlier request has updated the service since it was read</param>
-    public async Task SendAsync(ServiceSpecDto spec, bool isStale, CancellationToken ct)
+    /// <returns>false if the service already has the spec</returns>
+    public async Task<bool> SendAsync(ServiceSpecDto spec, bool isStale, CancellationToken ct)
     {
         if (!step.IsSent)
-            return;
+            return false;
         if (step.Before is not { } stored)
         {
             await ServiceUpdateCalls.CreateAsync(run, spec, step.RegistryAuth, ct);
-            log.WriteLine($"Creating service {step.Name}");
-            return;
+            return true;
         }
         if (isStale)
         {
             stored = await NameSearch.ServiceAsync(run, stored.Id, ct);
             if (!step.IsForced && !await DiffersAsync(stored, spec, ct))
-                return;
+                return false;
         }
         await UpdateAsync(stored, spec, ct);
-        log.WriteLine($"Updating service {step.Name} (id: {stored.Id})");
+        return true;
     }
 
     /// <summary>The managers change a service too, as when a job's run ends. Only a changed spec is a conflict.

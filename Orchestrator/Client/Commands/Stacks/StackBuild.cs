@@ -5,38 +5,33 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the images of a stack with the local Docker engine, and pushes them to the nodes.</summary>
-internal sealed class StackBuild(Invocation run) : IDisposable
+/// <param name="builds">false: services only keep the images of earlier builds</param>
+internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
 {
     public const string FlagName = "--build";
 
-    private readonly List<ImageSource> _built = [];
+    /// <summary>By their tags in the cluster.</summary>
+    private readonly OrderedDictionary<string, ImageSource> _built = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _pushed = new(StringComparer.Ordinal);
 
-    /// <summary>Builds the images, and writes their names into the plan's specs. The cluster is not changed.</summary>
-    /// <param name="builds">false: services only keep the images of earlier builds</param>
-    public static async Task<StackBuild> PrepareAsync(Invocation run, StackPlan plan, bool builds, CancellationToken ct)
+    /// <summary>The built images, as the specs name them.</summary>
+    public IReadOnlyList<string> Names => [.. _built.Select(pair => $"{pair.Key}@{ConfigOf(pair.Value).Digest}")];
+
+    /// <summary>Builds each image once, and writes the names into the plan. The cluster is not changed.</summary>
+    public async Task PrepareAsync(StackPlan plan, CancellationToken ct)
     {
         var names = await BuildNames.ChooseAsync(run, plan, ct);
         foreach (var container in plan.Services.SelectMany(service => service.Spec.TaskTemplate.Containers()))
             container.Image = names.GetValueOrDefault(container.Image ?? "") ?? container.Image;
-        var images = new StackBuild(run);
-        try
-        {
-            if (builds)
-                await images.BuildAsync(plan, names, ct);
-            return images;
-        }
-        catch
-        {
-            images.Dispose();
-            throw;
-        }
+        if (builds)
+            await BuildAsync(plan, names, ct);
     }
 
     /// <summary>Moves the tags, so it must follow the validation of the deployment.</summary>
     public async Task PushAsync(CancellationToken ct)
     {
-        var pushes = _built.ConvertAll(source =>
-            new ImagePush(run, source.Archive, source.Images[0].Key, source.Images[0].Value) { IsBuild = true });
+        var pushes = _built.Where(pair => _pushed.Add(pair.Key)).Select(pair =>
+            new ImagePush(run, pair.Value.Archive, pair.Key, pair.Value.Images[0].Value) { IsBuild = true }).ToList();
         // No tag moves if the manager refuses a later image.
         foreach (var push in pushes.Skip(1))
             await push.CheckAsync(ct);
@@ -44,29 +39,66 @@ internal sealed class StackBuild(Invocation run) : IDisposable
             await push.RunAsync([], ct);
     }
 
-    public void Dispose() => _built.ForEach(source => source.Dispose());
+    public void Dispose()
+    {
+        foreach (var source in _built.Values)
+            source.Dispose();
+    }
+
+    private static ImageConfig ConfigOf(ImageSource source) => source.Images[0].Value.Config;
 
     private async Task BuildAsync(StackPlan plan, Dictionary<string, string> names, CancellationToken ct)
     {
-        var builds = plan.Services.Where(service => service.Build is not null)
+        var services = plan.Services.Where(service => service.Build is not null)
             .DistinctBy(service => service.Build!.Image).ToList();
-        if (builds.Count == 0)
+        if (services.Count == 0)
         {
             run.Error.WriteLine($"Warning: {FlagName} has no effect: no service has a build section");
             return;
         }
         await ImageCommands.RequireSupportAsync(run, ct);
-        await using var output = run.Context.OpenErrorOutput();
-        foreach (var (key, build) in builds.Select(service => (service.Key, service.Build!)))
+        foreach (var service in services)
         {
-            // A concurrent build for another namespace may take the file's tag in the same engine.
-            var tag = names.GetValueOrDefault(build.Image, build.Image);
-            string[] ownTag = tag == build.Image ? [] : [$"--tag={tag}"];
+            var tag = names.GetValueOrDefault(service.Build!.Image, service.Build.Image);
+            if (!_built.TryGetValue(tag, out var source))
+                _built[tag] = source = await BuildAsync(service.Key, service.Build, ct);
+            Pin(plan, tag, ConfigOf(source));
+        }
+    }
+
+    /// <summary>
+    /// The image is read by a tag that only this build can have set. The file's tag may name an earlier or a concurrent
+    /// build.
+    /// </summary>
+    private async Task<ImageSource> BuildAsync(string service, PlannedBuild build, CancellationToken ct)
+    {
+        var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
+        await using var output = run.Context.OpenErrorOutput();
+        await RunAsync([]);
+        // A builder outside of the engine needs --load, which the classic builder does not know.
+        if (!await IsInEngineAsync())
+            await RunAsync(["--load"]);
+        try
+        {
+            return await ImageSource.FromEngineAsync(run, tag, ct);
+        }
+        finally
+        {
+            await run.Context.RunDocker(["rmi", "--no-prune", tag], Stream.Null, CancellationToken.None);
+        }
+
+        async Task RunAsync(string[] flags)
+        {
             string[] quiet = run.IsOn("--quiet") ? ["--quiet"] : [];
-            if (await run.Context.RunDocker(["build", .. quiet, .. ownTag, .. build.Arguments], output, ct) != 0)
-                throw new CliException(ExitCode.Failed, $"building service {key} failed, so nothing was deployed");
-            _built.Add(await ImageSource.FromEngineAsync(run, tag, ct));
-            Pin(plan, tag, _built[^1].Images[0].Value.Config);
+            string[] arguments = ["build", .. quiet, .. flags, $"--tag={tag}", .. build.Arguments];
+            if (await run.Context.RunDocker(arguments, output, ct) != 0)
+                throw new CliException(ExitCode.Failed, $"building service {service} failed, so nothing was deployed");
+        }
+
+        async Task<bool> IsInEngineAsync()
+        {
+            using var ids = new MemoryStream();
+            return await run.Context.RunDocker(["images", "--quiet", tag], ids, ct) == 0 && ids.Length > 0;
         }
     }
 

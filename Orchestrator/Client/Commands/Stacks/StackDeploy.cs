@@ -65,45 +65,60 @@ internal static class StackDeploy
     {
         var timeout = isPreview ? null : ConvergenceOptions.Timeout(run);
         var files = ComposeFiles.Of(run);
+        var submissions = new Submissions(run, timeout);
         if (ManifestFiles.AreNamed(files))
         {
             if (builds)
                 throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
-            var stack = await ManifestStack.PreviewAsync(run, files, run.IsOn(Prune), ct);
-            return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(ct);
+            var stack = new ManifestStack(run, files, run.IsOn(Prune));
+            return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(submissions, ct);
         }
-        var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
-        using var images = await StackBuild.PrepareAsync(run, plan, builds, ct);
-        var space = await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
-        var deployment = new StackDeployment([space], run.Out);
-        await deployment.ValidateAsync(isPreview, ct);
+        using var images = new StackBuild(run, builds);
+        var (space, deployment) = await Submissions.WithFreshPlanAsync(async () =>
+        {
+            var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
+            await images.PrepareAsync(plan, ct);
+            var basis = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
+            var step = await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
+            var attempt = new StackDeployment([step], run.Out) { Basis = basis, BuiltImages = images.Names };
+            await attempt.ValidateAsync(isPreview, ct);
+            if (isPreview)
+                return (step, attempt);
+            await images.PushAsync(ct);
+            DeletedMounts.Warn(run, step.Steps);
+            await attempt.SendAsync(submissions, waits: !run.IsOn("--detach"), ct);
+            return (step, attempt);
+        });
         var steps = space.Steps;
         if (isPreview)
         {
             StackDifferences.Write(run.Out, steps);
             return steps.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
-        await images.PushAsync(ct);
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
             run.Error.WriteLine(UpToDate);
-        DeletedMounts.Warn(run, steps);
-        if (!run.IsOn("--detach"))
-            deployment.DeferRemovals(space);
-        await deployment.SendAsync(deferred: [], ct);
         await run.Out.FlushAsync(ct);
-        var exitCode = await WaitAsync(run, steps, timeout, ct);
-        if (exitCode == ExitCode.Ok)
-            await deployment.RemoveLateAsync(ct);
+        var revision = deployment.RevisionIn(space);
+        var (exitCode, isComplete) = await WaitAsync(run, steps, revision, submissions.TimeLeft, ct);
+        if (isComplete)
+            await deployment.FinishAsync(ct);
         return exitCode;
     }
 
     /// <summary>Waits unless the command is detached, and then prints the URLs.</summary>
-    public static async Task<int> WaitAsync(Invocation run, StackSteps steps, TimeSpan? timeout, CancellationToken ct)
+    /// <param name="revision">see <see cref="StackWatcher.Revision"/></param>
+    /// <returns>also whether the deployment has succeeded, which it has not while canaries await promotion</returns>
+    public static async Task<(int ExitCode, bool IsComplete)> WaitAsync(
+        Invocation run, StackSteps steps, ulong? revision, TimeSpan? timeout, CancellationToken ct)
     {
         var stack = run.Arguments[0];
+        var watcher = new StackWatcher(run, stack, StackNames.Filter(stack))
+        {
+            IsDeployment = true, Revision = revision,
+        };
         var exitCode = run.IsOn("--detach")
             ? ExitCode.Ok
-            : await new StackWatcher(run, stack, StackNames.Filter(stack)) { IsDeployment = true }.WatchAsync(
+            : await watcher.WatchAsync(
                 steps.Services.Select(step => step.Name),
                 steps.Services.Where(step => !step.IsSent).Select(step => step.Name).ToHashSet(StringComparer.Ordinal),
                 run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
@@ -111,6 +126,6 @@ internal static class StackDeploy
             await StackPaths.WarnOfUnappliedFilesAsync(run, steps, ct);
         if (exitCode == ExitCode.Ok)
             await ServiceUrls.ReportAsync(run, steps.Services.Select(step => step.Wanted), service: null, ct);
-        return exitCode;
+        return (exitCode, exitCode == ExitCode.Ok && !watcher.AwaitsPromotion);
     }
 }

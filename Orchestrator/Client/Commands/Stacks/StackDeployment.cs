@@ -1,49 +1,53 @@
 using Orchestrator.Client.Commands.Access;
+using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Validates the requests of all namespaces together, and then sends them. They follow from the files and the stored
-/// state alone, so the same command completes an interrupted deployment.
-/// </summary>
+/// <summary>Validates the requests of all namespaces together, and then submits them as one deployment.</summary>
 internal sealed class StackDeployment
 {
     private readonly IReadOnlyList<NamespaceStep> _spaces;
-    private readonly TextWriter _log;
     private readonly List<StackRequests> _parts;
-    private readonly Dictionary<StackRequest, NamespaceStep> _spaceOf = [];
-    private readonly HashSet<NamespaceStep> _begun = [];
-    private readonly HashSet<NamespaceStep> _unchanged = [];
-    private readonly List<StackRequest> _late = [];
-    private IReadOnlyList<StackRequest> _requests;
-    private bool _isOrdered;
-    private NamespaceStep? _current;
+    private readonly List<StackRequest> _last;
+    private readonly DeploymentLog _log;
+    private readonly List<StackRequest> _deferred = [];
+    private IReadOnlyList<StackRequest>? _ordered;
+    private IReadOnlyDictionary<string, ulong> _revisions = ImmutableDictionary<string, ulong>.Empty;
+    private StepwiseDeployment? _stepwise;
 
     /// <param name="log">gets a line for each request</param>
     /// <param name="last">further requests of <see cref="DeploymentPhases.Finish"/></param>
     public StackDeployment(IReadOnlyList<NamespaceStep> spaces, TextWriter log, params IEnumerable<StackRequest> last)
     {
-        (_spaces, _log) = (spaces, log);
-        _parts = [.. spaces.Select(space => new StackRequests(space, log))];
-        foreach (var (space, part) in spaces.Zip(_parts))
-            foreach (var request in part.All)
-                _spaceOf[request] = space;
-        _requests =
-        [
-            .. _parts.Select(part => part.Namespace).OfType<StackRequest>(), .. _parts.SelectMany(part => part.All),
-            .. last,
-        ];
+        (_spaces, _last) = (spaces, [.. last]);
+        _parts = [.. spaces.Select(space => new StackRequests(space))];
+        var spaceOf = spaces.Zip(_parts).SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
+        _log = new(log, spaceOf.ToDictionary(), hasHeadings: spaces.Count > 1);
     }
+
+    /// <inheritdoc cref="DeploymentClient.GetDeploymentBasisAsync"/>
+    public required ulong? Basis { get; init; }
+
+    /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
+    public IReadOnlyList<string> BuiltImages { get; init; } = [];
+
+    /// <summary>A request that selects no namespace gets that of the enclosing one.</summary>
+    private Invocation Run =>
+        (_spaces.FirstOrDefault(one => one.Existing.Address.Namespace is null) ?? _spaces[0]).Existing;
+
+    private DeploymentDto Header => new() { Stack = _spaces[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
+
+    private string Source => _spaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
     /// <summary>Changes nothing in the cluster, and completes <see cref="NamespaceStep.Steps"/>.</summary>
     /// <param name="isPreview">nothing will be sent</param>
     /// <exception cref="CliException">the managers refuse the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
     {
-        if (_spaces.Count > 0 && await OrderAsync(isPreview, ct) is { } order)
+        var requests = Around(_parts.SelectMany(part => part.All));
+        if (_spaces.Count > 0 && await PlanAsync(requests, isPreview, ct) is { } plan)
         {
-            _requests = order;
-            _isOrdered = true;
+            _ordered = [.. plan.Order.Select(index => requests[index])];
             _parts.ForEach(part => part.ApplyResults());
             return;
         }
@@ -51,97 +55,88 @@ internal sealed class StackDeployment
             space.Steps = await LegacyDeployment.PreviewAsync(space, ct);
     }
 
-    /// <param name="deferred">namespaces whose secrets and configs <see cref="RemoveFilesAsync"/> prunes</param>
-    public async Task SendAsync(IReadOnlyList<NamespaceStep> deferred, CancellationToken ct)
+    /// <param name="submissions">null submits only once</param>
+    /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
+    public async Task SendAsync(Submissions? submissions, bool waits, CancellationToken ct)
     {
-        var requests = _requests.Except(deferred.SelectMany(FileRemovalsOf)).Except(_late).ToList();
-        if (_isOrdered)
-            foreach (var request in requests)
-                await SendAsync(request, ct);
-        else
-            await LegacyDeployment.SendAsync(requests, request => SendAsync(request, ct));
-        if (_late.Count == 0)
-            await FinishAsync(ct);
-    }
-
-    /// <summary>Leaves the <see cref="LateRemovals"/> of a Compose stack to <see cref="RemoveLateAsync"/>.</summary>
-    public void DeferRemovals(NamespaceStep space)
-    {
-        var services = space.Steps.Services;
-        if (!_isOrdered || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
+        if (Basis is not null && _ordered is not null && await TrySubmitAsync(submissions, waits, ct))
             return;
-        var names = LateRemovals.Choose(
-            space.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
-            [.. services.Select(step => step.Wanted)]);
-        // A removal that precedes a change releases something for it.
-        _late.AddRange(_requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
-            .Where(request => names.Contains(request.Name)).Reverse());
-        LateRemovals.Announce(space.Run, _late.Select(request => request.Name));
+        var requests = _ordered ?? Around(_parts.SelectMany(part => part.All));
+        _stepwise = new(_spaces, requests, _ordered is not null, _log);
+        await _stepwise.SendAsync(waits, ct);
     }
 
-    public async Task RemoveLateAsync(CancellationToken ct)
+    /// <returns>null unless the leader carries out the deployment in that namespace</returns>
+    public ulong? RevisionIn(NamespaceStep space)
     {
-        foreach (var request in _late)
-            await SendAsync(request, ct);
-        if (_late.Count > 0)
-            await FinishAsync(ct);
+        if (space.Name.Length == 0)
+            return _revisions.Count == 0 ? null : _revisions.Values.Single();
+        return _revisions.TryGetValue(space.Name, out var number) ? number : null;
     }
 
-    public async Task RemoveFilesAsync(NamespaceStep space, CancellationToken ct)
+    /// <summary>After the deployment has succeeded.</summary>
+    public Task FinishAsync(CancellationToken ct)
     {
-        foreach (var request in FileRemovalsOf(space))
-            await request.SendAsync(ct);
+        _deferred.ForEach(_log.Write);
+        return _stepwise?.FinishAsync(ct) ?? Task.CompletedTask;
     }
 
-    private async Task FinishAsync(CancellationToken ct)
-    {
-        foreach (var space in _spaces)
-            await StackRecording.FinishAsync(space.Run, space.Plan.Name, ct);
-    }
+    private List<StackRequest> Around(IEnumerable<StackRequest> requests) =>
+        [.. _parts.Select(part => part.Namespace).OfType<StackRequest>(), .. requests, .. _last];
 
-    private IEnumerable<StackRequest> FileRemovalsOf(NamespaceStep space) => _requests
-        .Where(request => request.Phase == DeploymentPhases.Finish && _spaceOf.GetValueOrDefault(request) == space);
-
-    private async Task<IReadOnlyList<StackRequest>?> OrderAsync(bool isPreview, CancellationToken ct)
+    private async Task<DeploymentPlanDto?> PlanAsync(List<StackRequest> requests, bool isPreview, CancellationToken ct)
     {
-        // A request that selects no namespace gets that of the validation.
-        var run = (_spaces.FirstOrDefault(space => space.Existing.Address.Namespace is null) ?? _spaces[0]).Existing;
-        var source = _spaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
         try
         {
-            return await RequestPlan.ValidateAsync(run, _requests, source, isPreview, ct);
+            var header = Header with { Placement = isPreview };
+            return await RequestPlan.PostAsync(Run, requests, header, Source, isSubmission: false, ct);
         }
         catch (CliException e) when (isPreview && e.Code == ErrorCodes.Forbidden)
         {
             // A role that may plan but not write exists only to show differences, as in the review of a change.
             foreach (var verb in (string[])["create", "update"])
-                if ((await run.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
+                if ((await Run.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
                     throw;
-            run.Error.WriteLine("Warning: your roles do not allow this deployment, so it was only partly validated.");
+            Run.Error.WriteLine("Warning: your roles do not allow this deployment, so it was only partly validated.");
             return null;
         }
     }
 
-    /// <summary>Remembers an unchanged namespace, because the check visits all of its objects.</summary>
-    private bool HasChanges(NamespaceStep space)
+    private async Task<bool> TrySubmitAsync(Submissions? submissions, bool waits, CancellationToken ct)
     {
-        if (!_unchanged.Contains(space) && !space.Steps.IsEmpty)
-            return true;
-        _unchanged.Add(space);
-        return false;
+        var own = new List<StackRequest>();
+        foreach (var part in _parts)
+            own.AddRange(await part.PrepareSubmissionAsync(ct));
+        var requests = Around(own);
+        if (await (submissions?.SendAsync(SubmitAsync, ct) ?? SubmitAsync()) is not { } plan)
+        {
+            _parts.ForEach(part => part.AbandonSubmission());
+            return false;
+        }
+        _revisions = plan.Revisions ?? _revisions;
+        var warnings = new List<string>();
+        foreach (var request in plan.Order.Select(index => requests[index]))
+        {
+            var result = request.Result!;
+            warnings.AddRange(result.Warnings ?? []);
+            if (result.Deferred && waits)
+                _deferred.Add(request);
+            else
+                _log.Write(request);
+            if (result is { Status: not null, Deferred: false } && request.Action.Split(' ') is ["remove", var kind])
+                FileRequests.WarnOfKept(request.Run, $"{kind} {request.Name}", result.Error?.Message);
+        }
+        ServiceUpdateCalls.Warn(Run, [.. warnings.Union(plan.Warnings ?? [])]);
+        AnnounceDeferred(Run, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
+        return true;
+
+        Task<DeploymentPlanDto?> SubmitAsync() =>
+            RequestPlan.PostAsync(Run, requests, Header, Source, isSubmission: true, ct);
     }
 
-    private async Task SendAsync(StackRequest request, CancellationToken ct)
+    public static void AnnounceDeferred(Invocation run, IEnumerable<string> names)
     {
-        if (_spaceOf.TryGetValue(request, out var space) && space != _current && HasChanges(space))
-        {
-            _current = space;
-            if (_spaces.Count > 1)
-                _log.WriteLine($"Namespace {space.Name}:");
-            if (_begun.Add(space))
-                await StackRecording.BeginAsync(
-                    space.Run, space.Plan.Name, _spaces.Except([space]).Select(other => other.Name), ct);
-        }
-        await request.SendAsync(ct);
+        if (string.Join(", ", names) is { Length: > 0 } list)
+            run.Error.WriteLine($"Pruned once the stack's services are ready: {list}");
     }
 }

@@ -11,6 +11,22 @@ internal static class StackHistoryClient
         this ApiClient api, string stack, CancellationToken ct) =>
         api.GetAsync(PathOf(stack, "/revisions"), () => StackHistoryJson.Wire.IReadOnlyListStackRevisionDto, ct);
 
+    public static Task<DeploymentStatusDto> GetDeploymentAsync(
+        this ApiClient api, string stack, ulong revision, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With(PathOf(stack, "/deployment"), ("revision", Text(revision))),
+            () => DeploymentJson.Wire.DeploymentStatusDto, ct);
+
+    public static Task<IReadOnlyList<DeployedImageDto>> ListDeployedImagesAsync(
+        this ApiClient api, string stack, CancellationToken ct) =>
+        api.GetAsync(PathOf(stack, "/images"), () => DeploymentJson.Wire.IReadOnlyListDeployedImageDto, ct);
+
+    public static Task<StackRollbackDto> RollBackStackAsync(
+        this ApiClient api, string stack, ulong revision, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(PathOf(stack, "/rollback"), ("to", Text(revision))), body: null,
+            StackHistoryJson.Wire.StackRollbackDto, ct);
+
     public static Task RemoveStackRevisionsAsync(this ApiClient api, string stack, CancellationToken ct) =>
         api.DeleteAsync(PathOf(stack, "/revisions"), ct);
 

@@ -8,8 +8,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>A stack is nothing of its own: what has its name in a label belongs to it.</summary>
 internal static class StackNames
 {
-    /// <summary>The stack of everything that <c>swarmnet apply</c> creates.</summary>
-    public const string Applied = "applied";
+    /// <inheritdoc cref="StackLabels.Applied"/>
+    public const string Applied = StackLabels.Applied;
 
     public static ArgumentKind Kind { get; } = new("stack", async (api, ct) =>
         (await api.ListServicesAsync(null, withStatus: false, ct)).Select(Of).OfType<string>());

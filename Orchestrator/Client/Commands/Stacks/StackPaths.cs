@@ -103,7 +103,8 @@ internal static class StackPaths
     }
 
     /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
-    public static async Task<ImmutableArray<string>> BindAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    public static async Task<ImmutableArray<string>> BindAsync(
+        Invocation run, StackSteps steps, Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
     {
         if (BindRequest(run, steps) is not { Paths: { } paths } request)
             return steps.NewFolders;
@@ -117,7 +118,7 @@ internal static class StackPaths
         BoundPathsDto bound;
         try
         {
-            bound = await run.Api.BindPathsAsync(request, ct);
+            bound = await bind(request);
         }
         catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
         {

@@ -38,7 +38,20 @@ internal static class StackRemove
                 run.Error.WriteLine($"Nothing found in stack: {stack}");
             var failures = new List<CliException>();
             foreach (var thing in things)
-                await RemoveAsync(run, api, thing, failures, ct);
+            {
+                run.Out.WriteLine($"Removing {thing.Kind} {thing.Name}");
+                await run.Out.FlushAsync(ct);
+                var failure = await TryRemoveAsync(api, thing, ct);
+                // Services stop in order, which can take longer than the removal of a network waits for their tasks.
+                if (failure is not null && thing.Kind == "network" && things.Any(one => one.Kind == "service")
+                    && failures.Count == 0 && !run.IsOn("--detach"))
+                {
+                    await StopAsync(run, stack, ct);
+                    failure = await TryRemoveAsync(api, thing, ct);
+                }
+                if (failure is not null)
+                    failures.Add(failure);
+            }
             if (failures.Count == 0)
                 await StackRecording.RemoveAsync(run, stack, ct);
             if (failures.Count == 0 && things.Any(thing => StackNames.OriginOf(thing.Labels) is not null))
@@ -92,17 +105,15 @@ internal static class StackRemove
                 Subject = $"removing service {service.Spec.Name}", Phase = DeploymentPhases.Prune,
                 Tolerates = refusal => refusal.Code != ErrorCodes.InUse,
             });
-        await RequestPlan.ValidateAsync(run, [.. requests], $"stack {stack}", withPlacement: false, ct);
+        await RequestPlan.PostAsync(run, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
     }
 
     private static IOrderedEnumerable<StackThing> Sorted(IEnumerable<StackThing> things) =>
         things.OrderBy(thing => thing.Name, NaturalOrder.Instance);
 
-    private static async Task RemoveAsync(
-        Invocation run, ApiClient api, StackThing thing, List<CliException> failures, CancellationToken ct)
+    /// <returns>the refusal; null if the object is gone</returns>
+    private static async Task<CliException?> TryRemoveAsync(ApiClient api, StackThing thing, CancellationToken ct)
     {
-        run.Out.WriteLine($"Removing {thing.Kind} {thing.Name}");
-        await run.Out.FlushAsync(ct);
         try
         {
             await thing.RemoveAsync(api);
@@ -113,8 +124,9 @@ internal static class StackRemove
         }
         catch (CliException e) when (e.Status is not null)
         {
-            failures.Add(e);
+            return e;
         }
+        return null;
     }
 
     /// <summary>Tasks on nodes that do not answer are not waited for: nobody can say when they end.</summary>

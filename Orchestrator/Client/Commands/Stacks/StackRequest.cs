@@ -2,8 +2,9 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>One write of a deployment: its description for <see cref="RequestPlan"/>, and how to send it.</summary>
+/// <summary>One write of a deployment.</summary>
 /// <param name="run">in the request's namespace</param>
+/// <param name="send">for <see cref="StepwiseDeployment"/></param>
 internal sealed class StackRequest(Invocation run, string action, string name, Func<CancellationToken, Task> send)
 {
     public Invocation Run => run;
@@ -17,6 +18,12 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     public string Subject { get; init; } = name;
 
     public ComposePlace? Place { get; init; }
+
+    /// <summary>The output when it has taken effect, as docker stack deploy prints it.</summary>
+    public IReadOnlyList<string> Lines { get; init; } = [];
+
+    /// <inheritdoc cref="DeploymentRequestDto.RegistryAuth"/>
+    public string? RegistryAuth { get; init; }
 
     /// <summary>The DTO that the route takes.</summary>
     public object? Body { get; init; }
@@ -38,7 +45,7 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     /// <summary>Adds advice to a refusal, or gives it the exit code that scripts expect.</summary>
     public Func<CliException, CliException> Explain { get; init; } = refusal => refusal;
 
-    /// <summary>Set by the validation.</summary>
+    /// <summary>Set by the validation, and again by the submission.</summary>
     public DeploymentResultDto? Result { get; set; }
 
     /// <summary>For an object that a role cannot apply, <c>apply</c> exits as for an invalid one.</summary>

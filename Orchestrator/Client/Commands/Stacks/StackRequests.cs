@@ -10,11 +10,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Turns the steps of one namespace into requests, which print the lines of docker stack deploy.</summary>
+/// <summary>Turns the steps of one namespace into requests.</summary>
 internal sealed class StackRequests
 {
     private readonly NamespaceStep _space;
-    private readonly TextWriter _log;
     private readonly FileRequests _secrets;
     private readonly FileRequests _configs;
     private readonly List<StackRequest> _all = [];
@@ -22,11 +21,11 @@ internal sealed class StackRequests
     private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
     private bool _arePathsPrepared;
 
-    public StackRequests(NamespaceStep space, TextWriter log)
+    public StackRequests(NamespaceStep space)
     {
-        (_space, _log) = (space, log);
-        _secrets = new FileRequests(space, TaskFileClient.Secret, Steps.Secrets, log);
-        _configs = new FileRequests(space, TaskFileClient.Config, Steps.Configs, log);
+        _space = space;
+        _secrets = new FileRequests(space, TaskFileClient.Secret, Steps.Secrets);
+        _configs = new FileRequests(space, TaskFileClient.Config, Steps.Configs);
         Namespace = space.IsNew || space.Quota is not null ? WriteNamespace() : null;
         var names = Steps.Names.Zip(space.Plan.ServiceNames).Where(pair => pair.First.IsChange)
             .ToLookup(pair => pair.First.Before is null);
@@ -49,7 +48,7 @@ internal sealed class StackRequests
             _services.Add(WriteService(planned, index));
             Add([_services[index]]);
         }
-        var backups = new BackupPolicyRequests(space, log);
+        var backups = new BackupPolicyRequests(space);
         Add(backups.Writes([.. _all.Where(one => one.Action is "create secret" or "rotate secret"), .. _services]));
         Add(backups.Removals());
         Add(Steps.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
@@ -80,6 +79,18 @@ internal sealed class StackRequests
         ],
     };
 
+    /// <summary>Creates the folders of bind mounts, which must exist before the tasks start.</summary>
+    /// <returns>the requests to submit</returns>
+    public async Task<IEnumerable<StackRequest>> PrepareSubmissionAsync(CancellationToken ct)
+    {
+        var bind = _all.Find(request => request.Body is PathBindRequestDto);
+        await PreparePathsAsync(_ => Task.FromResult(RequestPlan.ResultOf(bind!).Paths!), ct);
+        return Steps.Services.Any(step => step.IsChange) ? _all : _all.Where(request => request != bind);
+    }
+
+    /// <summary>The paths are then bound with a request of their own.</summary>
+    public void AbandonSubmission() => _arePathsPrepared = false;
+
     private void Add(IEnumerable<StackRequest> requests)
     {
         foreach (var request in requests)
@@ -101,23 +112,21 @@ internal sealed class StackRequests
         return new(run, _space.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
         {
             Subject = $"namespace {body.Name}", Body = body,
+            Lines = [$"{(_space.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
             Explain = refusal => _space is { IsNew: false, Plan.Name: StackNames.Applied }
                 ? StackRequest.NeedsAdministrator(refusal)
                 : refusal,
         };
 
-        Task SendAsync(CancellationToken ct)
-        {
-            _log.WriteLine($"{(_space.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}");
-            return _space.IsNew ? run.Api.CreateNamespaceAsync(body, ct) : run.Api.UpdateNamespaceAsync(body, ct);
-        }
+        Task SendAsync(CancellationToken ct) =>
+            _space.IsNew ? run.Api.CreateNamespaceAsync(body, ct) : run.Api.UpdateNamespaceAsync(body, ct);
     }
 
     private StackRequest CreateNetwork(NetworkCreateDto network)
     {
         return new(Run, "create network", network.Name!, SendAsync)
         {
-            Subject = $"network {network.Name}", Body = network,
+            Subject = $"network {network.Name}", Body = network, Lines = [$"Creating network {network.Name}"],
             Place = _space.Plan.Networks.First(planned => planned.Name == network.Name).Place,
             Tolerates = CommonNetworks.IsMarked(network.Labels) ? IsCreatedConcurrently : null,
         };
@@ -126,7 +135,6 @@ internal sealed class StackRequests
 
         async Task SendAsync(CancellationToken ct)
         {
-            _log.WriteLine($"Creating network {network.Name}");
             try
             {
                 if ((await Run.Api.CreateNetworkAsync(network, ct)).Warning is { Length: > 0 } warning)
@@ -146,15 +154,12 @@ internal sealed class StackRequests
         {
             Subject = $"service name {wanted.Name}", Body = wanted, Place = place,
             After = [.. Earlier("create network", [wanted.Network])],
+            Lines = [$"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}"],
         };
 
-        Task SendAsync(CancellationToken ct)
-        {
-            _log.WriteLine($"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}");
-            return before is null
-                ? Run.Api.CreateServiceNameAsync(wanted, ct)
-                : Run.Api.UpdateServiceNameAsync(before, wanted, ct);
-        }
+        Task SendAsync(CancellationToken ct) => before is null
+            ? Run.Api.CreateServiceNameAsync(wanted, ct)
+            : Run.Api.UpdateServiceNameAsync(before, wanted, ct);
     }
 
     private IEnumerable<StackRequest> BindPaths()
@@ -168,13 +173,16 @@ internal sealed class StackRequests
             };
     }
 
+    private Task PreparePathsAsync(CancellationToken ct) =>
+        PreparePathsAsync(request => Run.Api.BindPathsAsync(request, ct), ct);
+
     /// <summary>Runs once, before the first service. Folders are also needed if no path is bound.</summary>
-    private async Task PreparePathsAsync(CancellationToken ct)
+    private async Task PreparePathsAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> bind, CancellationToken ct)
     {
         if (_arePathsPrepared)
             return;
         _arePathsPrepared = true;
-        await BindFolders.CreateAsync(Run, await StackPaths.BindAsync(Run, Steps, ct), ct);
+        await BindFolders.CreateAsync(Run, await StackPaths.BindAsync(Run, Steps, bind), ct);
     }
 
     private StackRequest ParkDomains(ServiceDto service, string domains)
@@ -199,9 +207,13 @@ internal sealed class StackRequests
         // A rotation also updates a service that is about to drop the file.
         var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(one =>
             Earlier("rotate secret", one.SecretNames()).Concat(Earlier("rotate config", one.ConfigNames())));
+        var line = step.Before is null
+            ? $"Creating service {step.Name}"
+            : $"Updating service {step.Name} (id: {step.Before.Id})";
         StackRequest[] updates = [.. rotations, .. Earlier("update service", [step.Name])];
         return new(Run, step.Before is null ? "create service" : "update service", step.Name, SendAsync)
         {
+            Lines = [line], RegistryAuth = step.RegistryAuth,
             Subject = StackConflicts.SubjectOf(planned), Place = planned.Place, Body = spec, IsForced = step.IsForced,
             Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
             After = [.. updates, .. Prerequisites(step)],
@@ -210,8 +222,9 @@ internal sealed class StackRequests
         async Task SendAsync(CancellationToken ct)
         {
             await PreparePathsAsync(ct);
-            await new ServiceSender(Run, Steps.Services[index], _log)
+            var isSent = await new ServiceSender(Run, Steps.Services[index])
                 .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), updates.Length > 0, ct);
+            _services[index].Result = new() { Skipped = !isSent };
         }
     }
 
@@ -223,29 +236,17 @@ internal sealed class StackRequests
         .. Earlier("create service", step.AwaitedJobs), .. Earlier("update service", step.AwaitedJobs),
     ];
 
-    private StackRequest RemoveService(ServiceDto service, string phase)
-    {
-        var name = service.Spec.Name!;
-        return new(Run, "remove service", name, SendAsync) { Subject = $"removing service {name}", Phase = phase };
-
-        Task SendAsync(CancellationToken ct)
+    private StackRequest RemoveService(ServiceDto service, string phase) =>
+        new(Run, "remove service", service.Spec.Name!, ct => Run.Api.RemoveServiceAsync(service.Id, ct))
         {
-            _log.WriteLine($"Removing service {name}");
-            return Run.Api.RemoveServiceAsync(service.Id, ct);
-        }
-    }
-
-    private StackRequest RemoveName(ServiceNameDto name)
-    {
-        return new(Run, "remove service-name", name.Spec.Name!, SendAsync)
-        {
-            Subject = $"removing service name {name.Spec.Name}", Phase = DeploymentPhases.Prune,
+            Subject = $"removing service {service.Spec.Name}", Phase = phase,
+            Lines = [$"Removing service {service.Spec.Name}"],
         };
 
-        Task SendAsync(CancellationToken ct)
+    private StackRequest RemoveName(ServiceNameDto name) =>
+        new(Run, "remove service-name", name.Spec.Name!, ct => Run.Api.RemoveServiceNameAsync(name.Id, ct))
         {
-            _log.WriteLine($"Removing service name {name.Spec.Name}");
-            return Run.Api.RemoveServiceNameAsync(name.Id, ct);
-        }
-    }
+            Subject = $"removing service name {name.Spec.Name}", Phase = DeploymentPhases.Prune,
+            Lines = [$"Removing service name {name.Spec.Name}"],
+        };
 }

@@ -29,28 +29,92 @@ internal static class StackRollback
         var requested = run.Count("--to");
         var plan = await StackHistory.ReadAsync(run, name => run.Api.PlanStackRollbackAsync(name, requested, ct));
         ServiceUpdateCalls.Warn(run, plan.Warnings);
+        var submissions = new Submissions(run, timeout);
+        return await run.Api.GetDeploymentBasisAsync(ct) is not null
+            && await submissions.SendAsync(() => TrySubmitAsync(run, stack, plan, ct), ct) is { } stored
+            ? await FollowAsync(run, stack, stored, submissions.TimeLeft, ct)
+            : await RunStepwiseAsync(run, stack, plan, timeout, ct);
+    }
+
+    /// <summary>Names the revision, because a repeated request for the previous one could undo the first.</summary>
+    /// <returns>null if the rollback exceeds one log entry</returns>
+    private static async Task<StackRollbackDto?> TrySubmitAsync(
+        Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
+    {
+        using var api = RequestPlan.ClientFor(run, plan.Changes.Count);
+        try
+        {
+            return await api.RollBackStackAsync(stack, plan.Revision, ct);
+        }
+        catch (CliException e) when (e.Code == ErrorCodes.TooLarge)
+        {
+            StepwiseDeployment.WarnOfSize(run);
+            return null;
+        }
+    }
+
+    private static async Task<int> FollowAsync(
+        Invocation run, string stack, StackRollbackDto rollback, TimeSpan? timeout, CancellationToken ct)
+    {
+        Announce(run, stack, rollback);
+        var isLate = rollback.Changes.ToLookup(change => change.Deferred && !run.IsOn("--detach"));
+        foreach (var change in isLate[false])
+            run.Out.WriteLine(LineOf(change));
+        ServiceUpdateCalls.Warn(run, rollback.Warnings);
+        StackDeployment.AnnounceDeferred(run, rollback.Changes.Where(one => one.Deferred).Select(one => one.Name));
+        var exitCode = await WaitAsync(run, stack, rollback, timeout, ct);
+        foreach (var change in exitCode == ExitCode.Ok ? isLate[true] : [])
+            run.Out.WriteLine(LineOf(change));
+        return exitCode;
+    }
+
+    /// <summary>See <see cref="StepwiseDeployment"/>.</summary>
+    private static async Task<int> RunStepwiseAsync(
+        Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
+    {
         var late = await FindLateRemovalsAsync(run, stack, plan, ct);
         LateRemovals.Announce(run, late.Select(change => change.Name));
-        if (plan.Changes.Count == 0)
-            run.Error.WriteLine($"The stack already matches revision {Invariantly.Text(plan.Revision)}.");
-        else
-        {
+        if (plan.Changes.Count > 0)
             await run.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
-            run.Out.WriteLine($"Rolling back stack {stack} to revision {Invariantly.Text(plan.Revision)}");
-            await SendAsync(run, stack, plan with { Changes = [.. plan.Changes.Except(late)] }, ct);
-        }
-        await run.Out.FlushAsync(ct);
-        var exitCode = run.IsOn("--detach")
-            ? ExitCode.Ok
-            : await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
-                plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
-                run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+        Announce(run, stack, plan);
+        await SendAsync(run, stack, plan with { Changes = [.. plan.Changes.Except(late)] }, ct);
+        var exitCode = await WaitAsync(run, stack, plan, timeout, ct);
         if (exitCode != ExitCode.Ok)
             return exitCode;
         await SendAsync(run, stack, plan with { Changes = late }, ct);
         // Until then, repeating the command continues this rollback instead of undoing it.
         await run.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
         return exitCode;
+    }
+
+    private static void Announce(Invocation run, string stack, StackRollbackDto plan)
+    {
+        if (plan.Changes.Count == 0)
+            run.Error.WriteLine($"The stack already matches revision {Invariantly.Text(plan.Revision)}.");
+        else
+            run.Out.WriteLine($"Rolling back stack {stack} to revision {Invariantly.Text(plan.Revision)}");
+    }
+
+    private static async Task<int> WaitAsync(
+        Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
+    {
+        await run.Out.FlushAsync(ct);
+        return run.IsOn("--detach")
+            ? ExitCode.Ok
+            : await new StackWatcher(run, stack, StackNames.Filter(stack)) { Revision = plan.Deployment }.WatchAsync(
+                plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
+                run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+    }
+
+    private static string LineOf(StackChangeDto change)
+    {
+        var verb = change.Action switch
+        {
+            StackChangeDto.Create => "Creating",
+            StackChangeDto.Remove => "Removing",
+            _ => "Updating",
+        };
+        return $"{verb} {change.Kind.Replace('-', ' ')} {change.Name}";
     }
 
     private static async Task<List<StackChangeDto>> FindLateRemovalsAsync(
@@ -73,13 +137,7 @@ internal static class StackRollback
     {
         foreach (var change in plan.Changes)
         {
-            var verb = change.Action switch
-            {
-                StackChangeDto.Create => "Creating",
-                StackChangeDto.Remove => "Removing",
-                _ => "Updating",
-            };
-            run.Out.WriteLine($"{verb} {change.Kind.Replace('-', ' ')} {change.Name}");
+            run.Out.WriteLine(LineOf(change));
             await new StackRequest(run, change.Action, change.Name, _ => ApplyAsync(change)).SendAsync(ct);
         }
 

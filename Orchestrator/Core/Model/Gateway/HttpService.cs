@@ -72,6 +72,19 @@ public sealed record HttpRoute
     [Key(4)] public string RedirectTo { get; init; } = "";
 }
 
+/// <summary>How a task of an earlier revision takes the requests of one route, if not as the route says.</summary>
+[MessagePackObject]
+public sealed record RouteTarget
+{
+    [Key(0)] public required string Host { get; init; }
+
+    [Key(1)] public string Path { get; init; } = "";
+
+    [Key(2)] public int Port { get; init; }
+
+    [Key(3)] public bool UsesTls { get; init; }
+}
+
 public enum CertificateSource
 {
     /// <summary>Plain HTTP, or TLS that ends before the gateway.</summary>

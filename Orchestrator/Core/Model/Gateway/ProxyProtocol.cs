@@ -101,6 +101,8 @@ public sealed record ProxyTask
 
     /// <inheritdoc cref="RoutedTask.IsSuspended"/>
     [Key(5)] public bool IsSuspended { get; init; }
+
+    [Key(6)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 }
 
 [MessagePackObject]

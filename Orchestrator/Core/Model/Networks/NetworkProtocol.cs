@@ -262,6 +262,9 @@ public sealed record RoutedTask
     /// <summary>A replacement that may start, and so may become ready while no manager can report that.</summary>
     [Key(16)] public bool IsTakingOver { get; init; }
 
+    /// <summary>Nodes before version 0.5 use the route's own port and protocol.</summary>
+    [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
+
     /// <summary>An attached container.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);
 }

@@ -47,6 +47,18 @@ public sealed record Service : IStoreObject, INamespaced
     /// </summary>
     [Key(12)] public ImmutableArray<NetworkAddress> PrimaryAddresses { get; init; } = [];
 
+    /// <summary>The one-shot tasks that were running when a deployment changed the service. Its update waits.</summary>
+    [Key(13)] public ImmutableArray<TaskId> AwaitedTasks { get; init; } = [];
+
+    /// <summary>The names of the routes that another service serves until this one is ready.</summary>
+    [Key(14)] public ImmutableArray<string> PendingRoutes { get; init; } = [];
+
+    /// <summary>Null unless the service still serves another one's <see cref="PendingRoutes"/>.</summary>
+    [Key(15)] public FormerRoutes? FormerRoutes { get; init; }
+
+    /// <summary>The scopes whose maintenance page no deployment has set; empty text for the whole service.</summary>
+    [Key(16)] public ImmutableArray<string> ManualMaintenance { get; init; } = [];
+
     public string Key => Id.Value;
 
     public string Namespace => Spec.Namespace;

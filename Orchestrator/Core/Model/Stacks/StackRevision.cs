@@ -17,10 +17,12 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>Empty in a cluster without users.</summary>
     [Key(4)] public string MadeBy { get; init; } = "";
 
-    /// <summary>Its command has not finished, so it has no objects yet. Only the newest revision can be open.</summary>
+    /// <summary>
+    /// A client is sending its changes one by one, so it has no objects yet. Only the newest revision can be open.
+    /// </summary>
     [Key(5)] public bool IsOpen { get; init; }
 
-    /// <summary>It was interrupted, or an update had failed when the next revision began.</summary>
+    /// <summary>It was interrupted, or has failed without ever being ready.</summary>
     [Key(6)] public bool HasFailed { get; init; }
 
     /// <summary>Other commands or an earlier version left the stack in this state.</summary>
@@ -45,6 +47,14 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>Ordered by volume.</summary>
     [Key(14)] public ImmutableArray<RecordedBackupPolicy> BackupPolicies { get; init; } = [];
 
+    /// <summary>Null while it is open, and if it was stored while a manager had version 0.4.</summary>
+    [Key(15)] public Deployment? Deployment { get; init; }
+
+    /// <summary>The images of its services that a deployment has built.</summary>
+    [Key(16)] public ImmutableArray<string> BuiltImages { get; init; } = [];
+
+    public bool HasSucceeded => Deployment?.WasReady ?? !(IsOpen || HasFailed);
+
     public string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
 
     public string? UniqueName => null;
@@ -65,6 +75,9 @@ public sealed record RecordedService
 
     /// <inheritdoc cref="Service.RegistryAuth"/>
     [Key(2)] public string RegistryAuth { get; init; } = "";
+
+    /// <summary>A rollback has left this one-shot service alone. Its next deployment gets this earlier image.</summary>
+    [Key(3)] public string? RolledBackImage { get; init; }
 }
 
 /// <summary>One version of a secret or config, without its data.</summary>

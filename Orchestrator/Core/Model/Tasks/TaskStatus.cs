@@ -99,6 +99,9 @@ public sealed record TaskStatus
     /// <summary>A volume did not get its uploaded files. <see cref="Notice"/> names it.</summary>
     [Key(16)] public bool HasUnappliedUploads { get; init; }
 
+    /// <summary>The task is to stop, but waits for a long request, and can serve other requests meanwhile.</summary>
+    [Key(17)] public bool AwaitsLongRequest { get; init; }
+
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? ReleasedTexts.DetailsOf(this);
 
     public TrialHolder Trial => StoredTrial == TrialHolder.None ? ReleasedTexts.TrialOf(this) : StoredTrial;

@@ -84,7 +84,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         // An anonymous path may be a secret URL that was sent to the wrong port.
         var hidesPath = isAnonymous || hasSecretPaths;
         var path = hidesPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
-        log.Append(new AuditEntry
+        var entry = new AuditEntry
         {
             Time = api.Time.GetUtcNow(),
             User = caller.Name,
@@ -96,7 +96,15 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             Request = Clean($"{http.Request.Method} {path}"),
             Result = result,
             Status = result == AuditEntry.Aborted ? 0 : status,
-        });
+        };
+        foreach (var part in target.Parts)
+            log.Append(entry with
+            {
+                Namespace = PermissionCatalog.IsNamespaced(part.Permission) ? part.Namespace : "",
+                Action = part.Permission.ToString(), Target = Clean(part.Name), Request = Clean(part.Request),
+                Result = AuditEntry.Ok, Status = StatusCodes.Status200OK,
+            });
+        log.Append(entry);
     }
 
     private static bool IsSession(HttpContext http, int status) =>

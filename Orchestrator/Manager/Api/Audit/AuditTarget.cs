@@ -4,6 +4,10 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Audit;
 
+/// <summary>A write that a request has stored together with others.</summary>
+/// <param name="Request">the method and path that would make this write alone</param>
+internal sealed record AuditPart(Permission Permission, string Namespace, string Name, string Request);
+
 /// <summary>A request feature: the object that the request acts on, by name, since paths often hold ids.</summary>
 /// <param name="record">writes the request's entry</param>
 internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> record)
@@ -21,6 +25,9 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
 
     public bool IsDryRun { get; set; }
 
+    /// <summary>Each gets an entry of its own.</summary>
+    public List<AuditPart> Parts => field ??= [];
+
     public bool HasProposed { get; private set; }
 
     /// <summary>The request begins a backup, restore or move, which can still fail after the response.</summary>
@@ -37,6 +44,9 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
 
     /// <inheritdoc cref="HasFailed"/>
     public static void Fail(HttpContext http) => http.Features.Get<AuditTarget>()?.HasFailed = true;
+
+    /// <inheritdoc cref="HasFailed"/>
+    public void Fail() => HasFailed = true;
 
     public void Deny(string name)
     {

@@ -94,11 +94,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var policy = Own ?? throw ApiException.Missing(_catalog.PolicyOf(_space, name) is { } template
             ? $"volume {name} is covered by the policy of {template.Volume}: remove that one"
             : $"{BackupCatalog.Describe("", name)} has no backup policy");
-        return Runs.Where(run => _catalog.PolicyOf(run.Namespace, run.Volume)?.Key == policy.Key)
-            .Where(run => run.IsOver || !run.IsRestore)
-            .Select(run => run.IsOver ? Change.Delete(run)
-                : Change.Update(run with { Error = "the policy was removed" }))
-            .Prepend(Change.Delete(policy));
+        return _catalog.Remove(policy);
     }
 
     /// <returns>a new run for each volume, or a manual one that has not begun to save its snapshot</returns>

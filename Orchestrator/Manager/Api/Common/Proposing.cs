@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Common;
 internal static class Proposing
 {
     /// <summary>Other writers may win a few times in a row; not for ever.</summary>
-    private const int Attempts = 20;
+    public const int Attempts = 20;
 
     /// <summary>The leader's own writes win every race against a follower's for as long as they keep coming.</summary>
     private const int AttemptsOnSharedRow = 1000;
@@ -27,6 +27,11 @@ internal static class Proposing
             : ProposeAsync(manager.Proposer, transaction, ct);
     }
 
+    /// <summary>For changes that have passed their admission on a scratch copy.</summary>
+    public static async Task<bool> TryProposeAsync(
+        this ManagerContext manager, Transaction transaction, CancellationToken ct) =>
+        (await ProposeAsync(manager.Proposer, transaction, ct)).Accepted;
+
     /// <summary>Decides again on the newest state until the decision is accepted.</summary>
     /// <param name="decide">no change: there is nothing to do; may throw an <see cref="ApiException"/></param>
     /// <returns>the warnings of admission plugins, and those about dependent services</returns>
@@ -34,7 +39,7 @@ internal static class Proposing
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = Attempts)
     {
-        var reviews = new PluginReviews(manager, manager.IsDryRun);
+        var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
         IReadOnlyList<Cutoff> cutoffs = [];
         for (var round = 0; round < Attempts; round++)
         {

@@ -2,35 +2,46 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>Validates all requests of a deployment against one snapshot. Nothing is stored.</summary>
+/// <summary>Validates all requests of a deployment against one snapshot, and stores them in one transaction.</summary>
 internal sealed class DeploymentEndpoints(ApiContext context)
 {
     private const int MaxRequests = 50_000;
 
     private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(5);
 
+    private delegate Task<DeploymentPlanDto> Handler(
+        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> newCalls, CancellationToken ct);
+
     public void Map(IEndpointRouteBuilder routes)
     {
         var handlers = new Lazy<DeploymentRoutes>(() => new(routes, context));
-        routes.MapPost("/swarmnet/v1/deployments/plan", http => PlanAsync(http, handlers.Value))
+        routes.MapPost("/swarmnet/v1/deployments/plan", http => HandleAsync(http, handlers.Value, PlanAsync))
             .OnlyReads().Requires(Verb.Plan, "service");
+        routes.MapPost("/swarmnet/v1/deployments", http => HandleAsync(http, handlers.Value, SubmitAsync))
+            .Requires(Verb.Update, "service");
     }
 
-    private async Task PlanAsync(HttpContext http, DeploymentRoutes routes)
+    private async Task HandleAsync(HttpContext http, DeploymentRoutes routes, Handler handler)
     {
         var manager = context.RequireManager(http);
         var deployment = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DeploymentDto, DeploymentDto.MaxBytes);
-        Validate(deployment.Requests ?? []);
+        var requests = deployment.Requests ?? [];
+        Validate(requests);
         using var timeout = new CancellationTokenSource(TimeLimit, manager.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, http.RequestAborted);
         try
         {
-            var plan = await RunAsync(http, routes, manager, deployment, limit.Token);
+            var plan = await handler(
+                manager, deployment,
+                () => [.. requests.Select(one => new DryRunRequest(http, routes, one, deployment.Placement))],
+                limit.Token);
             await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DeploymentPlanDto);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
@@ -40,21 +51,67 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         }
     }
 
-    private static async Task<DeploymentPlanDto> RunAsync(
-        HttpContext http, DeploymentRoutes routes, ManagerContext manager, DeploymentDto deployment,
-        CancellationToken ct)
+    private static async Task<DeploymentPlanDto> PlanAsync(
+        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> newCalls, CancellationToken ct)
     {
-        var requests = deployment.Requests ?? [];
-        var calls = requests.Select(one => new DryRunRequest(http, routes, one, deployment.Placement)).ToList();
-        var writes = requests.Zip(calls, (request, call) => new DeploymentWrite(call.Name, on => call.RunAsync(on, ct))
+        var (calls, scratch) = (newCalls(), new ScratchCluster(manager));
+        RequireBasis(deployment, calls, scratch);
+        var search = new WriteOrder(scratch, [.. calls.Select(call => call.ToWrite(ct))]);
+        return PlanOf(manager, calls, scratch, search, await search.FindAsync(ct));
+    }
+
+    private static async Task<DeploymentPlanDto> SubmitAsync(
+        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> newCalls, CancellationToken ct)
+    {
+        if (deployment.Stack is not { Length: > 0 } stack)
+            throw ApiException.Bad("Stack: the name of the stack is required");
+        manager.Audit?.Name = $"{stack} (stack)";
+        var revision = new StackRevision { Stack = stack, BuiltImages = [.. deployment.BuiltImages ?? []] };
+        for (var attempt = 0; attempt < Proposing.Attempts; attempt++)
         {
-            Phase = request.Phase ?? DeploymentPhases.Change, After = request.After ?? [],
-            IsOptional = request.Optional,
-        });
-        var scratch = new ScratchCluster(manager);
-        var before = scratch.State;
-        var search = new WriteOrder(scratch, [.. writes]);
-        var order = await search.FindAsync(ct);
+            var calls = newCalls();
+            var commit = new DeploymentCommit(manager, stack, NamespacesOf(calls));
+            RequireBasis(deployment, calls, commit.Scratch);
+            var writes = calls.ConvertAll(call => call.ToWrite(ct));
+            var search = new WriteOrder(commit.Scratch, writes) { ReleasesRoutes = true };
+            var order = await search.FindAsync(ct);
+            var plan = PlanOf(manager, calls, commit.Scratch, search, order);
+            if (order is null)
+            {
+                manager.Audit?.Fail();
+                return plan;
+            }
+            var services = calls.Where(call => call.WritesService).ToLookup(call => call.Namespace, call => call.Name);
+            if (!await commit.TryStoreAsync(search, writes, services, revision, ct))
+                continue;
+            foreach (var index in commit.Deferred)
+                plan.Results[index].Deferred = true;
+            foreach (var index in order.Where(one => plan.Results[one] is { Status: null } or { Deferred: true }))
+                await calls[index].CompleteAsync(manager, ct);
+            plan.Revisions = commit.Revisions.ToDictionary(pair => Namespaces.FromStored(pair.Key), pair => pair.Value);
+            plan.Warnings = commit.Warnings;
+            return plan;
+        }
+        throw DeploymentCommit.TooManyConflicts(stack);
+    }
+
+    private static IEnumerable<string> NamespacesOf(List<DryRunRequest> calls) =>
+        calls.Where(call => call.IsInNamespace).Select(call => call.Namespace).Distinct();
+
+    /// <summary>The client has chosen its requests by what the stack had, and what it lacked.</summary>
+    private static void RequireBasis(DeploymentDto deployment, List<DryRunRequest> calls, ScratchCluster scratch)
+    {
+        if (deployment is { Stack: { } stack, Basis: { } basis } && NamespacesOf(calls)
+            .SelectMany(space => new StackRevisions(scratch.Start.In(space), stack).All)
+            .Any(revision => revision.Meta.Version > basis && !revision.IsExternal))
+            throw ApiException.Conflict(
+                $"another deployment has changed stack {stack} meanwhile", ErrorCodes.DeploymentOutdated);
+    }
+
+    private static DeploymentPlanDto PlanOf(
+        ManagerContext manager, List<DryRunRequest> calls, ScratchCluster scratch, WriteOrder search,
+        IReadOnlyList<int>? order)
+    {
         var denied = search.Refusals.Where(pair => pair.Value.Status == StatusCodes.Status403Forbidden).ToList();
         if (order is null && denied.Count > 0)
             manager.Audit?.Deny(string.Join(", ", denied.Select(pair => calls[pair.Key].Name)));
@@ -64,7 +121,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         {
             if (search.Refusals.TryGetValue(index, out var refusal))
                 return new() { Status = refusal.Status, Error = refusal.ToDto() };
-            return order is null ? new() : call.ResultBetween(before, scratch.State);
+            return order is null ? new() : call.ResultBetween(scratch.Start, scratch.State);
         }
     }
 

@@ -22,12 +22,15 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
     public const string UpdateService = "update service";
     public const string CompareService = "compare service";
     public const string PlaceService = "place service";
+    public const string CreateNetwork = "create network";
+    public const string BindPaths = "bind paths";
+    public const string SetBackupPolicy = "update backup-policy";
 
     private static readonly FrozenDictionary<string, string> Actions = new Dictionary<string, string>
     {
         ["create namespace"] = "POST /swarmnet/v1/namespaces",
         ["update namespace"] = "POST /swarmnet/v1/namespaces/{name}/update",
-        ["create network"] = "POST /networks/create",
+        [CreateNetwork] = "POST /networks/create",
         ["create secret"] = "POST /secrets/create",
         ["update secret"] = "POST /secrets/{id}/update",
         ["rotate secret"] = "POST /secrets/{id}/versions",
@@ -39,9 +42,9 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
         ["create service-name"] = "POST /swarmnet/v1/service-names",
         ["update service-name"] = "POST /swarmnet/v1/service-names/{id}/update",
         ["remove service-name"] = "DELETE /swarmnet/v1/service-names/{id}",
-        ["update backup-policy"] = "POST /swarmnet/v1/volume-backups/{name}",
+        [SetBackupPolicy] = "POST /swarmnet/v1/volume-backups/{name}",
         ["remove backup-policy"] = "DELETE /swarmnet/v1/volume-backups/{name}",
-        ["bind paths"] = "POST /swarmnet/v1/paths/bind",
+        [BindPaths] = "POST /swarmnet/v1/paths/bind",
         [CreateService] = "POST /services/create",
         [UpdateService] = "POST /services/{id}/update",
         ["remove service"] = "DELETE /services/{id}",

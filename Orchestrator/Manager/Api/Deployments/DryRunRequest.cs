@@ -8,8 +8,10 @@ using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
 using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Deployments;
@@ -26,25 +28,64 @@ internal sealed class DryRunRequest(
 
     public string Name { get; } = request.Name ?? "";
 
-    private string Namespace => Namespaces.ToStored(_caller.Namespace);
+    /// <summary>As stored.</summary>
+    public string Namespace => Namespaces.ToStored(_caller.Namespace);
 
-    public async Task RunAsync(ManagerContext scratch, CancellationToken ct)
+    public bool WritesService => request.Action is DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService;
+
+    /// <summary>False for the writes of a namespace itself.</summary>
+    public bool IsInNamespace => PermissionCatalog.IsNamespaced(Permission);
+
+    private Permission Permission => routes.Find(request.Action ?? "").Metadata.GetRequiredMetadata<Permission>();
+
+    public DeploymentWrite ToWrite(CancellationToken ct) => new(Name, scratch => RunAsync(scratch, ct))
+    {
+        Namespace = Namespace, Phase = request.Phase ?? DeploymentPhases.Change, After = request.After ?? [],
+        IsOptional = request.Optional,
+        RemovedKind = request.Action?.Split(' ') is ["remove", var kind] ? kind : null,
+    };
+
+    /// <summary>After the deployment is stored: does what the route does outside of the store.</summary>
+    public async Task CompleteAsync(ManagerContext manager, CancellationToken ct)
+    {
+        if (_result.Skipped)
+            return;
+        var endpoint = routes.Find(request.Action!);
+        var path = endpoint.RoutePattern.RawText!.Replace("{id}", Name, StringComparison.Ordinal)
+            .Replace("{name}", Name, StringComparison.Ordinal);
+        var line = $"{DeploymentRoutes.MethodOf(endpoint)} {path}";
+        manager.Audit?.Parts.Add(new(Permission, _caller.Namespace, Name, line));
+        if (request.Action != DeploymentRoutes.SetBackupPolicy)
+            return;
+        var own = manager with { Caller = _caller };
+        var state = own.State;
+        if (state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(Namespace, Name)) is { } policy)
+            _result.Warnings = [.. await BackupDiagnosis.WarningsAsync(own, state, policy, ct)];
+    }
+
+    private async Task RunAsync(ManagerContext scratch, CancellationToken ct)
     {
         if (request.Action == DeploymentRoutes.UpdateService)
         {
             var comparison = await CallAsync(scratch, DeploymentRoutes.CompareService, ct);
             // Clients do not send an unchanged service, so it needs no permission and no admission.
-            if (!request.Force
-                && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0)
+            _result.Skipped = !request.Force
+                && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0;
+            if (_result.Skipped)
                 return;
         }
         if (request.Action == DeploymentRoutes.CreateService && withPlacement)
             _result.Placement = JsonSerializer.Deserialize(
                 await CallAsync(scratch, DeploymentRoutes.PlaceService, ct), WireJson.Default.PlacementPlanDto);
         var response = await CallAsync(scratch, request.Action ?? "", ct);
-        if (request.Action is DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService)
+        if (WritesService)
             _result.Warnings =
                 JsonSerializer.Deserialize(response, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
+        else if (request.Action == DeploymentRoutes.BindPaths)
+            _result.Paths = JsonSerializer.Deserialize(response, PathJson.Wire.BoundPathsDto);
+        else if (request.Action == DeploymentRoutes.CreateNetwork
+            && JsonSerializer.Deserialize(response, WireJson.Default.NetworkCreateResponseDto)!.Warning is [_, ..] text)
+            _result.Warnings = [text];
     }
 
     /// <summary>Only for an accepted request, whose caller may compare the service.</summary>
@@ -72,6 +113,8 @@ internal sealed class DryRunRequest(
         http.Features.Set(outer.Features.Get<RequestBodyLimiter>());
         http.Features.Set<IRequestBodyPipeFeature>(new Body(PipeReader.Create(body)));
         http.Request.Method = DeploymentRoutes.MethodOf(endpoint);
+        if (request.RegistryAuth is { } credentials)
+            http.Request.Headers[RegistryHeader.Name] = credentials;
         foreach (var parameter in endpoint.RoutePattern.Parameters)
             http.Request.RouteValues[parameter.Name] = Name;
         // Only the previews can skip admission. The write that follows them is reviewed.
@@ -83,6 +126,8 @@ internal sealed class DryRunRequest(
         http.Response.Body = response;
         await endpoint.RequestDelegate!(http);
         await http.Response.CompleteAsync();
+        if (http.Response.Headers[WarningHeader.Name] is { Count: > 0 } warnings)
+            _result.Warnings = [.. WarningHeader.Decode(warnings.OfType<string>())];
         return response.ToArray();
     }
 
@@ -99,7 +144,7 @@ internal sealed class DryRunRequest(
     {
         var body = new ReadOnlySequence<byte>(
             request.Body is { } json ? JsonMarshal.GetRawUtf8Value(json).ToArray() : []);
-        if (request.Action is not (DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService))
+        if (!WritesService)
             return body;
         var spec = RequestBody.Parse(body, WireJson.Default.ServiceSpecDto);
         var containers = (spec.TaskTemplate?.Pod?.Containers ?? []).Select(member => member?.ContainerSpec);

@@ -1,3 +1,4 @@
+using Orchestrator.Control;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Clustering;
@@ -9,32 +10,63 @@ namespace Orchestrator.Manager.Api.Deployments;
 internal sealed class ScratchCluster : IProposer
 {
     private readonly StateStore _store = new();
+    private ImmutableList<Transaction> _accepted = [];
 
-    public ScratchCluster(ManagerContext real)
+    public ScratchCluster(ManagerContext real, bool isSubmission = false)
     {
-        State = real.Store.Current;
+        _store.Reset(Start = real.Store.Current);
         Manager = real with
         {
-            Store = _store, Proposer = new LevelGuard(_store, this), IsDryRun = true, Audit = null,
-            QuotaWrites = new(StringComparer.Ordinal),
+            Store = _store, Proposer = new LevelGuard(_store, this), IsDryRun = true, IsSubmission = isSubmission,
+            Audit = null, QuotaWrites = new(StringComparer.Ordinal),
         };
     }
 
     public ManagerContext Manager { get; }
 
-    /// <summary>Of all namespaces. Setting an earlier value undoes the writes since then.</summary>
-    public StateSnapshot State
+    /// <summary>Of all namespaces, as is <see cref="State"/>.</summary>
+    public StateSnapshot Start { get; }
+
+    public StateSnapshot State => _store.Current;
+
+    /// <summary>All writes as one, which the log accepts unless an object that they have read has changed.</summary>
+    public Transaction Writes => Transaction.Join(_accepted, Start.Index) with { At = Manager.Time.GetUtcNow() };
+
+    public ReconcileContext ContextIn(string space) => new(State.In(space), Manager.Time.GetUtcNow(), Manager.Ids);
+
+    /// <returns>undoes the writes after this call</returns>
+    public Action Checkpoint()
     {
-        get => _store.Current;
-        set => _store.Reset(value);
+        var (state, accepted) = (State, _accepted);
+        return () =>
+        {
+            _store.Reset(state);
+            _accepted = accepted;
+        };
+    }
+
+    /// <summary>For changes that were decided on <see cref="State"/>, and need no admission.</summary>
+    public void Apply(IEnumerable<Change> changes)
+    {
+        var refusal = Apply(new Transaction { Changes = [.. changes] });
+        Invariant.Require(refusal is null, $"a scratch change was refused: {refusal?.Kind} {refusal?.Subject}");
     }
 
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
     {
         NodeInbox.RequireSize(command.Length, RaftNodeOptions.DefaultMaxProposalBytes);
-        State = StateStore.After(State, RecordSerializer.Deserialize<Transaction>(command), out var refusal) ?? State;
+        var refusal = Apply(RecordSerializer.Deserialize<Transaction>(command));
         return new(new Applied(State.Index, refusal));
     }
 
     public ValueTask ReadBarrierAsync(CancellationToken ct) => ValueTask.CompletedTask;
+
+    private Refusal? Apply(Transaction transaction)
+    {
+        if (StateStore.After(State, transaction, out var refusal) is not { } next)
+            return refusal;
+        _store.Reset(next);
+        _accepted = _accepted.Add(transaction);
+        return null;
+    }
 }

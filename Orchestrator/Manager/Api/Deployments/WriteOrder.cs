@@ -1,30 +1,22 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control.Gateway;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments;
-
-/// <param name="Name">of the object, as in <see cref="ApiException.ConflictsWith"/></param>
-/// <param name="RunAsync">is called repeatedly, on different states</param>
-internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> RunAsync)
-{
-    /// <summary>One of <see cref="DeploymentPhases"/>.</summary>
-    public string Phase { get; init; } = DeploymentPhases.Change;
-
-    /// <inheritdoc cref="DeploymentRequestDto.After"/>
-    public IReadOnlyList<int> After { get; init; } = [];
-
-    /// <inheritdoc cref="DeploymentRequestDto.Optional"/>
-    public bool IsOptional { get; init; }
-}
 
 /// <summary>Finds an order in which all writes of a deployment are accepted, by trying them.</summary>
 internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<DeploymentWrite> writes)
 {
     private readonly SortedDictionary<int, ApiException> _refusals = [];
     private readonly List<int> _order = [];
+    private Func<List<int>> _undoPruning = () => [];
 
     /// <summary>By index, the outcome of each write's last attempt.</summary>
     public IReadOnlyDictionary<int, ApiException> Refusals => _refusals;
+
+    /// <summary>A pruned service gives up the routes that others claim, instead of being removed first.</summary>
+    public bool ReleasesRoutes { get; init; }
 
     /// <summary>Leaves the result of the deployment in the scratch cluster.</summary>
     /// <returns>the indexes of all writes; null if no order works</returns>
@@ -33,10 +25,33 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     {
         var removals = InPhase(DeploymentPhases.Prune);
         var blocked = await RunAllAsync(InPhase(DeploymentPhases.Change), ct);
+        while (blocked.Count > 0 && ReleasesRoutes && ReleaseRoutes(blocked, removals))
+            blocked = await RunAllAsync(blocked, ct);
         if (blocked.Count > 0 && (removals.Count == 0 || !await UnblockAsync(blocked, removals, ct)))
             return null;
+        var (undo, changes) = (scratch.Checkpoint(), _order.Count);
         var refused = await RunAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
+        _undoPruning = () =>
+        {
+            undo();
+            return _order[changes..];
+        };
         return refused.Count == 0 ? _order : null;
+    }
+
+    /// <summary>Undoes the writes that follow all changes in the order that was found.</summary>
+    /// <returns>their indexes</returns>
+    public List<int> UndoPruning() => _undoPruning();
+
+    /// <returns>whether a pruned service had routes that a refusal names</returns>
+    private bool ReleaseRoutes(List<int> blocked, List<int> removals)
+    {
+        var owners = blocked.SelectMany(index => _refusals.GetValueOrDefault(index)?.ConflictsWith ?? []).ToHashSet();
+        var owner = removals.Select(index => writes[index].RemovedFrom(scratch.State)).OfType<Service>()
+            .FirstOrDefault(one => owners.Contains(one.Spec.Name) && GatewayOptions.Domains.IsSet(one.Spec));
+        if (owner is not null)
+            scratch.Apply(RouteTakeovers.Release(scratch.State, owner, scratch.Manager.Time.GetUtcNow()));
+        return owner is not null;
     }
 
     private List<int> InPhase(string phase) =>
@@ -95,11 +110,10 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
 
     private Action Checkpoint()
     {
-        var state = scratch.State;
-        var count = _order.Count;
+        var (undo, count) = (scratch.Checkpoint(), _order.Count);
         return () =>
         {
-            scratch.State = state;
+            undo();
             _order.RemoveRange(count, _order.Count - count);
         };
     }

@@ -60,6 +60,9 @@ internal sealed class RouteHealth
     {
         if (route.RedirectTo.Length > 0)
             return null;
+        if (_service.PendingRoutes.Contains(GatewayOptions.NameOf(route)))
+            return new(RouteDto.NoReadyTask, "the route's previous service gets its requests until this one is ready",
+                $"see swarmnet service ps {Name}");
         var labels = ScopedOptions.LabelsAt(_service.Spec, route.Host, route.Path);
         if (labels.ContainsKey(RouteOptions.MaintenancePage.Label))
             return new(RouteDto.Maintenance, "visitors get the maintenance page",

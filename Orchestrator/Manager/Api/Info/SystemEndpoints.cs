@@ -29,6 +29,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         new FeaturesDto
         {
             Pods = true, Format = Transaction.CurrentFormat, ClusterFormat = context.Manager?.Store.Current.Level ?? 0,
+            Index = context.Manager?.Store.Current.Index ?? 0,
         },
         FeatureJson.Wire.FeaturesDto);
 

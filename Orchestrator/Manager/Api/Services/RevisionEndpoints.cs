@@ -50,7 +50,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
         KeptDetails.Keep(body, old.Spec);
         AutoscaleRequests.KeepCount(body, manager.State, old);
         var spec = ServiceSpecMapper.Read(body);
-        var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
+        var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec, http.Flag("deploy"));
         var warnings = PluginReviews.Join(
             SpecWarnings.Of(spec, manager.State),
             [

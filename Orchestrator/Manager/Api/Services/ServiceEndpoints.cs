@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Autoscaling;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
@@ -100,6 +101,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
                 manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy"));
             warnings = [.. warnings, .. KeptPodWarnings.Of(manager.State, stored)];
             warnings = [.. warnings, .. references.Warnings];
+            if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
+                warnings = [.. warnings, .. MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id))];
             warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec)];
             warnings =
                 [.. warnings, .. UnboundPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent)];
@@ -112,7 +115,11 @@ internal sealed class ServiceEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, http.RouteText("id"), http.RequestAborted));
+        var target = http.RouteText("id");
+        // A full id alone is taken for a part of a stack's removal.
+        if (http.Flag("single"))
+            target = Lookups.Service(manager.State, target).Spec.Name;
+        Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, target, http.RequestAborted));
         await Respond.EmptyAsync(http);
     }
 

@@ -6,6 +6,7 @@ using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Options;
@@ -135,7 +136,7 @@ internal static class ServiceWrites
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
         RequireLevel(manager, JobSchedule.WithMeaning(spec, stored));
-        return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec) with
+        return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec, isDeployment) with
         {
             RegistryAuth = authOf(old),
         }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
@@ -157,12 +158,13 @@ internal static class ServiceWrites
             if (changed is null)
                 return [];
             SpecValidator.Check(changed, old.Spec);
-            return Following(
+            var changes = Following(
                     state, old, old with { Spec = changed }, UpdateState.Updating, Revisions.InProgress,
                     manager.Time.GetUtcNow())
                 .Select(made => made.Value is ServiceRevision revision
                     ? made with { Value = revision with { MadeBy = madeBy } }
                     : made);
+            return OneShots.Protect(state, old, [.. changes]);
         }, ct);
         return changed is null ? null : warnings;
     }
@@ -170,14 +172,14 @@ internal static class ServiceWrites
     /// <summary>What an update would make of the service; refused as that would be, and nothing is written.</summary>
     /// <returns>the state with the changed service in it</returns>
     public static (StateSnapshot State, Service Service) PlanUpdate(
-        ManagerContext manager, Service old, ServiceSpec spec)
+        ManagerContext manager, Service old, ServiceSpec spec, bool isDeployment = false)
     {
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
         RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var state = manager.State;
         var changes = Following(
-            state, old, Changed(state, old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
+            state, old, Changed(state, old, spec, isDeployment), UpdateState.Updating, "", manager.Time.GetUtcNow());
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
@@ -264,14 +266,14 @@ internal static class ServiceWrites
         return [.. CutoffWarnings.Of(manager.Caller, ServiceRemoval.CutoffsOf(before, name))];
     }
 
-    private static Service Changed(StateSnapshot state, Service old, ServiceSpec spec)
+    private static Service Changed(StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment)
     {
         var name = spec.Name.Length == 0 ? old.Spec.Name : spec.Name;
         if (name != old.Spec.Name)
             throw ApiException.NotImplemented("renaming services is not supported");
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
-        spec = GeneratedTags.Pin(state, spec, old.Spec);
+        spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
         spec = DefaultOrder.Inherit(JobSchedule.WithMeaning(spec, old.Spec), old.Spec);
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }

@@ -1,37 +1,81 @@
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Services;
-using static Orchestrator.Manager.Api.Stacks.RollbackPlan;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>Validates a whole rollback as a deployment is validated, and orders its changes. Nothing is stored.
-/// </summary>
+/// <summary>Validates a whole rollback as a deployment is validated, and orders its changes.</summary>
 internal static class RollbackOrder
 {
+    /// <summary>Nothing is stored.</summary>
     /// <exception cref="ApiException">lists all refused changes</exception>
     public static async Task<StackRollbackDto> PlanAsync(
-        ManagerContext manager, StackRevision revision, CancellationToken ct)
+        ManagerContext manager, StackRevision revision, CancellationToken ct) =>
+        (await OrderAsync(manager, new ScratchCluster(manager), revision, [], ct)).Plan;
+
+    /// <summary>Stores the rollback as a deployment.</summary>
+    /// <param name="find">finds the target in the view of the stack's namespace</param>
+    /// <inheritdoc cref="PlanAsync"/>
+    public static async Task<StackRollbackDto> SubmitAsync(
+        ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, CancellationToken ct)
     {
-        var scratch = new ScratchCluster(manager);
+        for (var attempt = 0; attempt < Proposing.Attempts; attempt++)
+        {
+            var commit = new DeploymentCommit(manager, stack, [manager.Namespace]);
+            var target = find(commit.Scratch.Manager.State);
+            var warnings = new Dictionary<int, IReadOnlyList<string>>();
+            var (plan, changes, writes, search) = await OrderAsync(manager, commit.Scratch, target, warnings, ct);
+            var revision = new StackRevision { Stack = stack, RollbackTo = target.Number };
+            var services = plan.Services.ToLookup(_ => manager.Namespace);
+            if (!await commit.TryStoreAsync(search, writes, services, revision, ct))
+                continue;
+            foreach (var index in commit.Deferred)
+                changes[index].Deferred = true;
+            manager.Audit?.Parts.AddRange(plan.Changes.Select(change => AuditPartOf(manager, stack, change)));
+            return plan with
+            {
+                Warnings = [.. warnings.Values.SelectMany(one => one).Union(commit.Warnings)],
+                Deployment = commit.Revisions.TryGetValue(manager.Namespace, out var number) ? number : null,
+            };
+        }
+        throw DeploymentCommit.TooManyConflicts(stack);
+    }
+
+    private static AuditPart AuditPartOf(ManagerContext manager, string stack, StackChangeDto change)
+    {
+        var request = $"POST /swarmnet/v1/stacks/{stack}/rollback";
+        return change.Action == StackChangeDto.Remove
+            ? new(RemovalOf(change), manager.Caller.Namespace, change.Name, request)
+            : new(new(Verb.Rollback, "service"), manager.Caller.Namespace,
+                $"{change.Name} ({change.Kind} of stack {stack})", request);
+    }
+
+    /// <param name="warnings">receives those of each change, by its index</param>
+    private static async Task<Ordered> OrderAsync(
+        ManagerContext manager, ScratchCluster scratch, StackRevision revision,
+        Dictionary<int, IReadOnlyList<string>> warnings, CancellationToken ct)
+    {
         var state = scratch.Manager.State;
         var plan = new RollbackPlan(state, revision).Write();
         var specs = revision.Services.ToDictionary(service => service.Spec.Name, service => service.Spec);
         var handover = new WriterHandover<ServiceSpec>(
             plan.Changes.Where(IsRestoredService)
                 .Select(change => (state.ServiceNamed(change.Name)?.Spec, specs[change.Name])),
-            DataOf);
+            Pruning.DataOf);
         var changes = plan.Changes.OrderByDescending(HandsOverData).ToList();
         var indexes = changes.Index().ToLookup(one => (one.Item.Kind, one.Item.Name), one => one.Index);
-        var search = new WriteOrder(scratch, [.. changes.Select(WriteOf)]);
+        var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
+        var search = new WriteOrder(scratch, writes) { ReleasesRoutes = scratch.Manager.IsSubmission };
         if (await search.FindAsync(ct) is { } order)
-            return plan with { Changes = [.. order.Select(index => changes[index])] };
+            return new(plan with { Changes = [.. order.Select(index => changes[index])] }, changes, writes, search);
 
         var first = search.Refusals.Values.First();
         if (first.Status == StatusCodes.Status403Forbidden)
@@ -52,8 +96,10 @@ internal static class RollbackOrder
                 return new(change.Name, on => RemoveAsync(on, change, ct))
                 {
                     Phase = HandsOverData(change) ? DeploymentPhases.Change : DeploymentPhases.Prune,
+                    RemovedKind = change.Kind,
                 };
-            return new(change.Name, on => new RestoreWrites(on, revision).RestoreAsync(change.Kind, change.Name, ct))
+            return new(change.Name, async on =>
+                warnings[index] = await new RestoreWrites(on, revision).RestoreAsync(change.Kind, change.Name, ct))
             {
                 After = IsRestoredService(change) ? Prerequisites(specs[change.Name], index) : [],
             };
@@ -73,10 +119,12 @@ internal static class RollbackOrder
     private static bool IsRestoredService(StackChangeDto change) =>
         change is { Kind: StackChangeDto.Service, Action: not StackChangeDto.Remove };
 
+    private static Permission RemovalOf(StackChangeDto change) =>
+        new(Verb.Delete, change.Kind == StackChangeDto.BackupPolicy ? BackupEndpoints.Kind : change.Kind);
+
     private static Task RemoveAsync(ManagerContext manager, StackChangeDto change, CancellationToken ct)
     {
-        var kind = change.Kind == StackChangeDto.BackupPolicy ? BackupEndpoints.Kind : change.Kind;
-        manager.Require(new Permission(Verb.Delete, kind), $"the rollback removes {change.Name}");
+        manager.Require(RemovalOf(change), $"the rollback removes {change.Name}");
         if (change.Kind == StackChangeDto.BackupPolicy)
             return manager.UntilAcceptedAsync(
                 state => new BackupWrites(manager, state, change.Name).RemovePolicy(), ct);
@@ -85,4 +133,8 @@ internal static class RollbackOrder
             : manager.UntilAcceptedAsync(
                 state => [Change.Delete(Lookups.Find(state, StoredKinds.ServiceNames, change.Name))], ct);
     }
+
+    /// <param name="Changes">in the order of the writes, not of the plan</param>
+    private sealed record Ordered(
+        StackRollbackDto Plan, List<StackChangeDto> Changes, List<DeploymentWrite> Writes, WriteOrder Search);
 }

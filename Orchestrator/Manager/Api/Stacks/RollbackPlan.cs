@@ -60,11 +60,6 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         };
     }
 
-    /// <summary>The volumes and host paths that the tasks can write to.</summary>
-    public static IEnumerable<string> DataOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
-        .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch())
-        .Select(SourceOf);
-
     private static string SourceOf(Mount mount) => Path.TrimEndingDirectorySeparator(mount.Source);
 
     private static List<RecordedService> InStartOrder(IEnumerable<RecordedService> services)
@@ -129,7 +124,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             && !SpecReferences.FilesOf(spec).Any(file => _restoredFiles.Contains(file.Id)))
             return;
         Restore(StackChangeDto.Service, spec.Name, present);
-        foreach (var source in DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
+        foreach (var source in Pruning.DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
     }
@@ -169,7 +164,10 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         var history = new StackRevisions(state, revision.Stack);
         if (_changes.Count > 0 && history.HasExternalChanges)
             _warnings.Add($"other commands changed the stack after revision {history.Newest!.Number}: the rollback "
-                + $"also reverts those changes, and keeps them as revision {history.Newest.Number + 1}");
+                + $"reverts those changes, and keeps them as revision {history.Newest.Number + 1}");
+        else if (_changes.Count > 0 && history.Newest is { IsExternal: true } newest && newest.Number > revision.Number)
+            _warnings.Add($"the rollback reverts revision {newest.Number}, in which other commands changed the stack: "
+                + $"to go further back, see swarmnet stack history {revision.Stack}");
         var others = history.All.Where(one => one.Number > revision.Number).SelectMany(one => one.OtherNamespaces);
         foreach (var space in others.Distinct())
             _warnings.Add($"the stack's objects in namespace {space} are rolled back separately: see "

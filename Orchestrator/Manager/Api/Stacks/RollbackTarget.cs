@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Stacks;
@@ -27,10 +28,10 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
 
     /// <summary>
     /// Compose's form of a hook. An earlier migration often fails on a newer schema, or reverts it. That of a failed
-    /// revision may never have run.
+    /// revision may never have run. The earlier one also replaces a migration that would otherwise still start.
     /// </summary>
     public bool IsOneShot(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
-        && !ServiceOptions.Schedule.IsSet(recorded) && AwaitedJobs.Contains(recorded.Name);
+        && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !WouldStart(recorded);
 
     public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsOneShot(recorded);
 
@@ -78,7 +79,22 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
                 ForceUpdate = (present?.Spec ?? spec).Template.ForceUpdate,
             },
         };
+        spec = MaintenancePages.KeepManual(present, spec);
         return AutoscaledReplicas.ToStore(state, present, spec, isRollback: present is not null);
+    }
+
+    private bool IsAwaited(string name) =>
+        AwaitedJobs.Contains(name) || (state.ServiceNamed(name) is { } present && OneShots.IsMigration(state, present));
+
+    /// <summary>Another version of the service waits for its first run, or for a retry.</summary>
+    private bool WouldStart(ServiceSpec recorded)
+    {
+        if (state.ServiceNamed(recorded.Name) is not { } present
+            || TemplateIdentity.AreSameVersion(present.Spec, recorded))
+            return false;
+        var tasks = state.TasksOf(present.Id).Values.Where(task => task.Revision == present.TemplateRevision).ToList();
+        return tasks.Exists(task => task.Desired == TaskState.Ready && !task.Status.State.IsTerminal())
+            || (tasks.Count == 0 && !present.AwaitedTasks.IsEmpty);
     }
 
     /// <summary>A hook that has since failed or been pruned does not run again, so nothing may wait for it.</summary>

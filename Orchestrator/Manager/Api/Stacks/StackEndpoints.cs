@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
@@ -20,6 +21,9 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         routes.MapGet($"{Path}/revisions", ListAsync).Requires(Verb.Read, "service");
         routes.MapDelete($"{Path}/revisions", RemoveAsync).Requires(Verb.Delete, "service");
+        routes.MapGet($"{Path}/deployment", ShowDeploymentAsync).Requires(Verb.Read, "service");
+        routes.MapGet($"{Path}/images", ListImagesAsync).Requires(Verb.Read, "service");
+        routes.MapPost($"{Path}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
         routes.MapPost($"{Path}/begin", http => RecordAsync(http, begins: true)).Requires(Verb.Update, "service");
         routes.MapPost($"{Path}/finish", http => RecordAsync(http, begins: false)).Requires(Verb.Update, "service");
         routes.MapPost($"{Path}/plan-rollback", PlanAsync).OnlyReads().Requires(Verb.Rollback, "service");
@@ -30,10 +34,39 @@ internal sealed class StackEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var (manager, stack) = Target(http);
-        var state = manager.State;
+        var state = Settled(manager, stack);
         return Respond.JsonAsync(
             http, StackRevisionMapper.Write(state, HistoryOf(state, stack)),
             StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
+    }
+
+    private Task ShowDeploymentAsync(HttpContext http)
+    {
+        var (manager, stack) = Target(http);
+        var number = http.Number("revision", "revision") ?? throw ApiException.Bad("revision: a number is required");
+        var known = ContextOf(manager, manager.State);
+        var revision = new StackRevisions(known.State, stack).All
+            .FirstOrDefault(one => one.Number == number && one.Deployment is not null)
+            ?? throw ApiException.Missing($"stack {stack} has no deployment {number}");
+        return Respond.JsonAsync(
+            http, DeploymentMapper.Write(known, revision), DeploymentJson.Wire.DeploymentStatusDto);
+    }
+
+    private Task ListImagesAsync(HttpContext http)
+    {
+        var (manager, stack) = Target(http);
+        return Respond.JsonAsync(
+            http, DeploymentMapper.ImagesOf(Settled(manager, stack), stack),
+            DeploymentJson.Wire.IReadOnlyListDeployedImageDto);
+    }
+
+    private async Task RollBackAsync(HttpContext http)
+    {
+        var (manager, stack) = Target(http);
+        var number = http.Number("to", "revision");
+        var result = await RollbackOrder.SubmitAsync(
+            manager, stack, state => Find(state, stack, number), http.RequestAborted);
+        await Respond.JsonAsync(http, result, StackHistoryJson.Wire.StackRollbackDto);
     }
 
     private async Task RemoveAsync(HttpContext http)
@@ -63,6 +96,12 @@ internal sealed class StackEndpoints(ApiContext context)
         };
         if (!request.OtherNamespaces.All(Namespaces.IsValid))
             throw ApiException.Bad($"others: a namespace's name has {Namespaces.Rule}");
+        if (begins && manager.State.Level >= Formats.Version05)
+            await manager.UntilAcceptedAsync(
+                state => new StackRevisions(state, stack).Open is null
+                    ? DeploymentLifecycle.Settle(ContextOf(manager, state), stack)
+                    : [],
+                http.RequestAborted);
         await manager.UntilAcceptedAsync(state =>
         {
             if (begins && request.RollbackTo is not null)
@@ -76,7 +115,7 @@ internal sealed class StackEndpoints(ApiContext context)
     private async Task PlanAsync(HttpContext http)
     {
         var (manager, stack) = Target(http);
-        var revision = Find(manager.State, stack, http.Number("to", "revision"));
+        var revision = Find(Settled(manager, stack), stack, http.Number("to", "revision"));
         var plan = await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted);
         await Respond.JsonAsync(http, plan, StackHistoryJson.Wire.StackRollbackDto);
     }
@@ -119,6 +158,12 @@ internal sealed class StackEndpoints(ApiContext context)
         ClusterLevel.Require(manager, Formats.DataSafety, "stack history and rollback");
         return (manager, stack);
     }
+
+    private static ReconcileContext ContextOf(ManagerContext manager, StateSnapshot state) =>
+        new(state, manager.Time.GetUtcNow(), manager.Ids);
+
+    private static StateSnapshot Settled(ManagerContext manager, string stack) =>
+        DeploymentLifecycle.Settled(ContextOf(manager, manager.State), stack);
 
     private static StackRevisions HistoryOf(StateSnapshot state, string stack)
     {

@@ -23,7 +23,9 @@ internal static class StackRevisionMapper
             {
                 { IsOpen: true } => "unfinished",
                 _ when history.HasFailed(revision) => "failed",
+                { HasSucceeded: false, Deployment.State: DeploymentState.Superseded } => "superseded",
                 { IsExternal: true } => "external",
+                { HasSucceeded: false } => "unfinished",
                 _ => "deployed",
             },
             MadeBy = Wire.OrNull(revision.MadeBy),

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -6,9 +7,9 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// A deployment moves a domain with several requests: one service releases it or is removed, and another takes it.
-/// Nodes keep the earlier domains of these services in between, and then hold requests while the new owner starts.
-/// Pure.
+/// Docker's client and those before version 0.5 move a domain with several requests: one service releases it or is
+/// removed, and another takes it. Nodes keep the earlier domains of these services in between, and then hold requests
+/// while the new owner starts. So they do if a deployment has to remove the old owner first. Pure.
 /// </summary>
 /// <param name="IsTaken">the service has taken a domain, but does not serve it yet</param>
 internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
@@ -62,7 +63,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
                 { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes } told)
                 continue;
             var service = state.Service(told.Id);
-            var own = (service is null ? [] : GatewayOptions.RoutesOf(service.Spec))
+            var own = (service is null ? [] : GatewayOptions.RoutesOf(RouteTakeovers.Served(state, service)))
                 .Select(GatewayOptions.NameOf).ToHashSet();
             var hasNewRoute = !own.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
             foreach (var route in routes.ExceptBy(own, GatewayOptions.NameOf))

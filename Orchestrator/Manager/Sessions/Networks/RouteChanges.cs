@@ -26,6 +26,8 @@ internal sealed class RouteChanges
         // A new service may take the name of a removed one that still serves its dependents.
         if (_services.Any(id => !before.Services.ContainsKey(id)))
             _services.UnionWith(RemovalOrder.Waiting(after));
+        if (_services.Count > 0)
+            _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
         _services.UnionWith(DomainPages.Affected(before, after));
@@ -96,6 +98,7 @@ internal sealed class RouteChanges
             && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
             && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
             && before.IsIsolated == after.IsIsolated
+            && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
             && !Primaries.Differ(before, after)
             && !PlannedOutages.Differ(before, after)
             && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId

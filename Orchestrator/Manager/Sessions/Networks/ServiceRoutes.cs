@@ -38,13 +38,16 @@ internal sealed record ServiceRoutes
     /// <returns>null when there is nothing to tell</returns>
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
-        var service = state.Service(id);
-        var told = (service ?? RemovalOrder.StillServing(state, id)) is { } routed ? RowOf(state, routed) : null;
+        var stored = state.Service(id);
+        var service = stored is null ? null : ServedSpecs.Of(state, stored);
+        var told = (stored ?? RemovalOrder.StillServing(state, id)) is { } routed
+            ? RowOf(state, routed, service ?? routed)
+            : null;
         if (told is null && state.TasksOf(id).IsEmpty)
             return null;
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var hasDomain = told?.Http is { Routes.IsEmpty: false };
-        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, service)
+        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
             || WorkloadPorts.MayHaveClients(state, service) || told?.Http is { IsAuthServer: true };
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
@@ -153,18 +156,26 @@ internal sealed record ServiceRoutes
                 Subdomain = IdentityOptions.Subdomain.Of(state.SpecOf(task)),
                 IsWanted = IsWanted(task),
                 Revision = task.Revision,
-                HttpPort = HttpServices.InferredPort(state, task),
+                HttpPort = service is null ? 0 : TargetPorts.Of(state, service, task),
+                Targets = service is null ? [] : TargetPorts.TargetsOf(state, service, task),
                 Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
                 HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-                Serves = isLastResort ? Serves(task) || MayResume(task) : Serves(task) && RouteChanges.IsReached(node),
-                IsSuspended = MayResume(task) && !Serves(task),
+                Serves = isLastResort
+                    ? Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service)
+                    : Serves(task) && RouteChanges.IsReached(node),
+                IsSuspended = MayResume(task) && !Serves(task) && !task.Status.AwaitsLongRequest,
                 IsTakingOver = isLastResort && IsTakingOver(task),
                 Ports = service is null || service.TemplateRevision == task.Revision
                     ? []
                     : OtherPorts(WorkloadPorts.Of(state, task, service), service.IngressPorts),
             }
             : null;
+
+    /// <summary>Otherwise all other requests would be held until the long one has ended.</summary>
+    private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
+        task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
+        && PlannedOutages.Interrupts(state, service);
 
     /// <summary>It keeps its routes, for its own connections. No name that a client knows leads to it.</summary>
     private static RoutedTask Isolated(RoutedTask row) => row with
@@ -231,7 +242,8 @@ internal sealed record ServiceRoutes
         IsReleased: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,
     };
 
-    private static RoutedService? RowOf(StateSnapshot state, Service service)
+    /// <param name="served">see <see cref="ServedSpecs"/></param>
+    private static RoutedService? RowOf(StateSnapshot state, Service service, Service served)
     {
         var networks = state.NetworksOf(service.Spec);
         if (networks.IsEmpty)
@@ -246,7 +258,7 @@ internal sealed record ServiceRoutes
             BySource = ServiceOptions.BalanceBySource.Of(service.Spec),
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
-            Http = HttpServices.Of(state, service),
+            Http = HttpServices.Of(state, served),
             Policy = NetworkPolicies.Of(state, service),
             Primary = service.PrimaryAddresses.IsEmpty ? null : Primaries.Of(state, service.Id)?.Id,
         };
@@ -284,7 +296,7 @@ internal sealed record ServiceRoutes
         && one.HttpPort == other.HttpPort && one.Revision == other.Revision && one.IsSuspended == other.IsSuspended
         && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
-        && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan());
+        && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan()) && one.Targets.SequenceEqual(other.Targets);
 
     private bool IsSameAs(ServiceRoutes other) =>
         ReferenceEquals(Service, other.Service) && ReferenceEquals(Tasks, other.Tasks)

@@ -73,19 +73,6 @@ internal sealed class DataFaults(DataScenario scenario)
         Cluster.After(scenario.Seconds(5, 30), () => Cluster.Usage.Others.Remove(host.Id));
     }
 
-    /// <summary>Makes the objects the first entry of the managers' log.</summary>
-    public void Load(ImmutableArray<IStoreObject> objects)
-    {
-        if (scenario.State.Cluster is not null)
-            return;
-        var first = Transaction.Of([.. objects.Select(Change.Create)]) with { Format = Transaction.CurrentFormat };
-        SafetyViolation.Unless(
-            StateStore.After(StateSnapshot.Empty, first, out var refusal) is not null, "a state can be loaded",
-            () => $"{refusal}");
-        Cluster.AnyManager()?.Propose(first, fence: 0, _ => { });
-        Cluster.After(TimeSpan.FromSeconds(5), () => Load(objects));
-    }
-
     private void Continue() => scenario.Later(1, _longestPause, () =>
     {
         Inject(scenario.Any(Cluster.Hosts), scenario.Seconds(1, 70));
@@ -158,6 +145,6 @@ internal sealed class DataFaults(DataScenario scenario)
         scenario.Availability.ManagersReplaced();
         Cluster.ReplaceManagers();
         // Simulated managers have no agent, and so no node.
-        Load(StateImage.Of(StateStore.After(old, first, out _)!).Objects.RemoveAll(row => row.Key == manager.Key));
+        Cluster.Load(StateImage.Of(StateStore.After(old, first, out _)!).Objects.RemoveAll(row => row.Key == manager.Key));
     }
 }

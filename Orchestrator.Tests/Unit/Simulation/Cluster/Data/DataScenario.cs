@@ -1,8 +1,10 @@
+using Orchestrator.Contracts;
 using Orchestrator.Control.Autoscaling;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Manager.Api;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
@@ -25,7 +27,7 @@ internal sealed class DataScenario
             _operations.Remove(Any([Operation.RemoveNode, Operation.RestoreCluster]));
         cluster.Trace(() => $"operations: {string.Join(' ', _operations.Order())}");
         (Writes, Backups, Downtime, InUse) = (new(this), new(this), new(this), new(this));
-        (Api, Restic, Faults) = (new(this), new(this), new(this));
+        (Api, Restic, Faults) = (new(cluster) { Refused = CountRefusal }, new(this), new(this));
         (Availability, Stops, Nodes) = (new(this), new(this), new(this));
         var observer = new EffectObserver(this);
         foreach (var host in cluster.Hosts)
@@ -117,6 +119,12 @@ internal sealed class DataScenario
     public T Any<T>(IReadOnlyList<T> choices) => choices[Cluster.Random.Next(choices.Count)];
 
     public TimeSpan Seconds(int min, int max) => TimeSpan.FromMilliseconds(Cluster.Random.Next(min * 1000, max * 1000));
+
+    private void CountRefusal(string command, ApiException refusal)
+    {
+        if (refusal.Code == ErrorCodes.InUse && command.Contains(" rm ", StringComparison.Ordinal))
+            Count(Effect.RemovalRefused);
+    }
 
     private void Proposed(StateSnapshot state, Transaction transaction)
     {

@@ -47,7 +47,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             Cluster.World.Faults.Begin();
         else
             Cluster.World.Heal();
-        scenario.Faults.Load(
+        Cluster.Load(
         [
             new Core.Model.Cluster
             {

@@ -9,7 +9,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 {
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
 
-    private static readonly AgentAbilities AllAbilities =
+    public static readonly AgentAbilities AllAbilities =
         Enum.GetValues<AgentAbilities>().Aggregate((all, ability) => all | ability);
 
     private readonly SortedDictionary<string, DiskVolume> _volumes = new(StringComparer.Ordinal);

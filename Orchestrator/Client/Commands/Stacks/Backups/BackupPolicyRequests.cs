@@ -4,7 +4,7 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
 /// <summary>The requests for the backup policies of one namespace.</summary>
-internal sealed class BackupPolicyRequests(NamespaceStep space, TextWriter log)
+internal sealed class BackupPolicyRequests(NamespaceStep space)
 {
     private readonly List<BackupPolicyStep> _warned = [];
     private int _sent;
@@ -14,19 +14,22 @@ internal sealed class BackupPolicyRequests(NamespaceStep space, TextWriter log)
         new StackRequest(space.Run, "update backup-policy", step.Volume, ct => SendAsync(step, ct))
         {
             Subject = $"backup policy {step.Volume}", Body = step.Wanted, Place = step.Place, After = after,
+            Lines =
+            [
+                $"{(step.Before is null ? "Creating" : "Updating")} backup policy {step.Volume}",
+                .. step.Differences.Select(line => $"    {line}"),
+            ],
         });
 
     public IEnumerable<StackRequest> Removals() => space.Steps.RemovedBackups.Select(policy =>
         new StackRequest(space.Run, "remove backup-policy", policy.Volume, ct => RemoveAsync(policy.Volume, ct))
         {
             Subject = $"removing backup policy {policy.Volume}", Phase = DeploymentPhases.Prune,
+            Lines = [$"Removing backup policy {policy.Volume}"],
         });
 
     private async Task SendAsync(BackupPolicyStep step, CancellationToken ct)
     {
-        log.WriteLine($"{(step.Before is null ? "Creating" : "Updating")} backup policy {step.Volume}");
-        foreach (var line in step.Differences)
-            log.WriteLine($"    {line}");
         List<string> warnings = [.. await SetAsync(step)];
         if (++_sent < space.Steps.Backups.Length)
         {
@@ -43,9 +46,5 @@ internal sealed class BackupPolicyRequests(NamespaceStep space, TextWriter log)
             (await space.Run.Api.SetBackupPolicyAsync(one.Volume, one.Wanted, ct)).Warnings;
     }
 
-    private Task RemoveAsync(string volume, CancellationToken ct)
-    {
-        log.WriteLine($"Removing backup policy {volume}");
-        return space.Run.Api.RemoveBackupPolicyAsync(volume, ct);
-    }
+    private Task RemoveAsync(string volume, CancellationToken ct) => space.Run.Api.RemoveBackupPolicyAsync(volume, ct);
 }

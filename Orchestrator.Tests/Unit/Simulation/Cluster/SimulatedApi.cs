@@ -1,6 +1,5 @@
 using System.Runtime.ExceptionServices;
 using Microsoft.AspNetCore.Http;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
@@ -8,22 +7,24 @@ using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Common;
 
-namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
 /// <summary>
 /// Runs the API's write functions on a simulated manager. They await only proposals, whose continuations run inside
 /// the event that delivers the result, so a seed stays deterministic.
 /// </summary>
-internal sealed class SimulatedApi(DataScenario scenario)
+internal sealed class SimulatedApi(SimulatedCluster cluster)
 {
+    /// <summary>Called with each refused command.</summary>
+    public Action<string, ApiException> Refused { get; init; } = (_, _) => { };
+
     /// <summary>Drops the request if the manager could not pass a read barrier.</summary>
     /// <param name="space">as stored; null for a route that sees all namespaces</param>
     /// <param name="command">for the trace</param>
     public void Send(string? space, string command, Func<ManagerContext, Task> request)
     {
-        var cluster = scenario.Cluster;
         if (cluster.World.Leader() is null || cluster.AnyManager() is not { State.Cluster: not null } manager
-            || manager.State.Index < scenario.State.Index)
+            || manager.State.Index < cluster.Rules.State.Index)
             return;
         cluster.Trace(() => $"$ {command}{Namespaces.Flag(space ?? "")}");
         var proposer = new Proposer(manager);
@@ -48,9 +49,9 @@ internal sealed class SimulatedApi(DataScenario scenario)
         }
         catch (Exception e) when (e is ApiException or ProposalException or BackupRunException)
         {
-            scenario.Cluster.Trace(() => $"{command}: {e.Message}");
-            if (e is ApiException { Code: ErrorCodes.InUse } && command.Contains(" rm ", StringComparison.Ordinal))
-                scenario.Count(Effect.RemovalRefused);
+            cluster.Trace(() => $"{command}: {e.Message}");
+            if (e is ApiException refusal)
+                Refused(command, refusal);
         }
     }
 

@@ -1,6 +1,6 @@
 using Orchestrator.Core.Primitives.Collections;
 
-namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
+namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
 internal static class StateChanges
 {

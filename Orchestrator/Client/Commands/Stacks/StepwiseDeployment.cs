@@ -1,0 +1,79 @@
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>
+/// Sends a deployment's requests to the ordinary routes, while a manager is older than version 0.5, or if they exceed
+/// one log entry. They follow from the files and the state, so the same command completes an interrupted deployment.
+/// </summary>
+/// <param name="isOrdered">a manager has validated the requests in this order</param>
+internal sealed class StepwiseDeployment(
+    IReadOnlyList<NamespaceStep> spaces, IReadOnlyList<StackRequest> requests, bool isOrdered, DeploymentLog log)
+{
+    private readonly List<StackRequest> _late = [];
+    private readonly HashSet<NamespaceStep> _begun = [];
+
+    public static void WarnOfSize(Invocation run) => run.Error.WriteLine(
+        "Warning: the changes are too large to be stored at once, so they are sent one by one. Let no other deployment "
+        + "of the stack run meanwhile.");
+
+    /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
+    public async Task SendAsync(bool waits, CancellationToken ct)
+    {
+        if (waits)
+            _late.AddRange(spaces.SelectMany(LateRemovalsOf));
+        var first = requests.Except(_late).ToList();
+        if (isOrdered)
+            foreach (var request in first)
+                await SendAsync(request, ct);
+        else
+            await LegacyDeployment.SendAsync(first, request => SendAsync(request, ct));
+        if (_late.TrueForAll(IsFileRemoval))
+            await RecordAsync(ct);
+    }
+
+    /// <summary>Makes the removals that had to wait for the services.</summary>
+    public async Task FinishAsync(CancellationToken ct)
+    {
+        foreach (var request in _late)
+        {
+            await request.SendAsync(ct);
+            log.Write(request);
+        }
+        if (!_late.TrueForAll(IsFileRemoval))
+            await RecordAsync(ct);
+    }
+
+    private static bool IsFileRemoval(StackRequest request) => request.Phase == DeploymentPhases.Finish;
+
+    /// <summary>An update keeps the secrets and configs that it would fall back to until it has completed.</summary>
+    private List<StackRequest> LateRemovalsOf(NamespaceStep space)
+    {
+        var services = space.Steps.Services;
+        if (space.Plan.IsFromManifests)
+            return [.. requests.Where(one => !services.IsEmpty && IsFileRemoval(one) && log.SpaceOf(one) == space)];
+        if (!isOrdered || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
+            return [];
+        var names = LateRemovals.Choose(
+            space.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
+            [.. services.Select(step => step.Wanted)]);
+        // A removal that precedes a change releases something for it.
+        var late = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
+            .Where(request => names.Contains(request.Name)).Reverse().ToList();
+        LateRemovals.Announce(space.Run, late.Select(request => request.Name));
+        return late;
+    }
+
+    private async Task RecordAsync(CancellationToken ct)
+    {
+        foreach (var space in spaces)
+            await StackRecording.FinishAsync(space.Run, space.Plan.Name, ct);
+    }
+
+    private async Task SendAsync(StackRequest request, CancellationToken ct)
+    {
+        if (log.SpaceOf(request) is { } space && _begun.Add(space) && !space.Steps.IsEmpty)
+            await StackRecording.BeginAsync(
+                space.Run, space.Plan.Name, spaces.Except([space]).Select(other => other.Name), ct);
+        await request.SendAsync(ct);
+        log.Write(request);
+    }
+}

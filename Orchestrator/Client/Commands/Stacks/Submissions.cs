@@ -1,0 +1,75 @@
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Stacks;
+
+/// <summary>Repeats the submission of a deployment or rollback. Identical submissions share one outcome.</summary>
+/// <param name="timeout">of the whole command; null for none</param>
+internal sealed class Submissions(Invocation run, TimeSpan? timeout)
+{
+    private const int MaxPlans = 20;
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
+    private TimeSpan _waited;
+
+    /// <summary>What the waits of the submissions have left of the timeout.</summary>
+    public TimeSpan? TimeLeft => timeout > _waited || timeout is null ? timeout - _waited : TimeSpan.Zero;
+
+    /// <summary>Reads the stack again if another deployment has changed it meanwhile.</summary>
+    /// <param name="attempt">reads the stack, and submits the differences</param>
+    public static async Task<T> WithFreshPlanAsync<T>(Func<Task<T>> attempt)
+    {
+        for (var plans = 1; ; plans++)
+            try
+            {
+                return await attempt();
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.DeploymentOutdated && plans < MaxPlans)
+            {
+                // Nothing was stored.
+            }
+    }
+
+    /// <summary>Waits while a one-shot service is in the way, and while the managers elect a leader.</summary>
+    public async Task<T> SendAsync<T>(Func<Task<T>> submit, CancellationToken ct)
+    {
+        var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());
+        T result = default!;
+        CliException? obstacle = null, refusal = null;
+        var isDone = await new Poller(clock, Period, run.Error.WriteLine) { Limit = TimeLeft }.UntilAsync(TryAsync, ct);
+        _waited += TimeSpan.FromSeconds((long)clock.GetElapsedTime(start).TotalSeconds);
+        if (refusal is not null)
+            throw refusal;
+        if (isDone)
+            return result;
+        throw obstacle!.IsTransient
+            ? obstacle
+            : new CliException(ExitCode.NotConverged, $"nothing was changed within the timeout: {obstacle.Message}");
+
+        async Task<bool> TryAsync()
+        {
+            try
+            {
+                result = await submit();
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.OneShotRunning)
+            {
+                if (obstacle?.Message != e.Message)
+                    run.Error.WriteLine($"Warning: {e.Message}");
+                obstacle = e;
+                return false;
+            }
+            catch (CliException e) when (e is { IsTransient: true } and
+                ({ Status: null } or { Code: ErrorCodes.NoLeader or ErrorCodes.Unavailable }))
+            {
+                obstacle = e;
+                throw;
+            }
+            catch (CliException e)
+            {
+                refusal = e;
+            }
+            return true;
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>Combines the logins and allow-lists of two specs of a service, for each host and path. Pure.</summary>
+internal static class AccessRules
+{
+    private static readonly ServiceOption[] Rules =
+        [GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
+
+    private static readonly ServiceOption[] OfForwardAuth = [RouteOptions.AuthHeaders, RouteOptions.SignIn];
+
+    /// <summary>Adds the rules that were removed since the earlier spec. A changed rule keeps its new value.</summary>
+    public static ServiceSpec Hold(ServiceSpec spec, ServiceSpec earlier) =>
+        Merge(spec, earlier, prefersEarlier: false);
+
+    /// <summary>Restores the rules that were removed or changed since the earlier spec. An added rule stays.</summary>
+    public static ServiceSpec Restore(ServiceSpec spec, ServiceSpec earlier) =>
+        Merge(spec, earlier, prefersEarlier: true);
+
+    private static ServiceSpec Merge(ServiceSpec spec, ServiceSpec earlier, bool prefersEarlier)
+    {
+        if (!GatewayOptions.Domains.IsSet(spec) || !GatewayOptions.Domains.IsSet(earlier))
+            return spec;
+        foreach (var option in Rules)
+        {
+            var merged = Merge(spec, earlier, option, prefersEarlier);
+            if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec))
+                merged = OfForwardAuth.Aggregate(merged, (next, other) => Merge(next, earlier, other, prefersEarlier));
+            spec = merged;
+        }
+        return spec;
+    }
+
+    private static ServiceSpec Merge(ServiceSpec spec, ServiceSpec earlier, ServiceOption option, bool prefersEarlier)
+    {
+        var own = RouteOptions.Scoped.Of(spec);
+        var items = own.Concat(RouteOptions.Scoped.Of(earlier)).Where(item => item.Option == option).ToList();
+        // Wider scopes come first, so that a narrower one needs an item only if it differs.
+        var wanted = (
+            from path in items.Select(item => item.Path).Prepend("").Distinct().OrderBy(path => path.Length)
+            from host in items.Select(item => item.Host).Prepend("").Distinct()
+            let old = TextAt(earlier, host, path)
+            let current = TextAt(spec, host, path)
+            select (Host: host, Path: path, Text: prefersEarlier ? old ?? current : current ?? old)).ToList();
+        if (wanted.TrueForAll(scope => scope.Text == TextAt(spec, scope.Host, scope.Path)))
+            return spec;
+        var labels = spec.Labels.Remove(option.Label);
+        var merged = ScopedOptions.WithItems(
+            spec with { Labels = wanted[0].Text is { } text ? labels.Add(option.Label, text) : labels },
+            own.Where(item => item.Option != option));
+        foreach (var (host, path, value) in wanted.Skip(1))
+            if (value != TextAt(merged, host, path))
+                merged = ScopedOptions.WithItems(
+                    merged, RouteOptions.Scoped.Of(merged).Add(new(host, path, option, value?.Replace('\n', ','))));
+        return merged;
+
+        string? TextAt(ServiceSpec of, string host, string path) =>
+            ScopedOptions.LabelsAt(of, host, path).GetValueOrDefault(option.Label);
+    }
+}

@@ -1,0 +1,49 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>Keeps a maintenance page that was set by hand through deployments and their rollbacks. Pure.</summary>
+internal static class MaintenancePages
+{
+    /// <summary>The scopes with a page; empty text for the whole service.</summary>
+    public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Scoped.Of(spec).Where(IsPage)
+        .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
+
+    /// <summary>The next <see cref="Service.ManualMaintenance"/>.</summary>
+    /// <param name="isByHand">neither a deployment nor a rollback makes the change</param>
+    public static ImmutableArray<string> ManualAfter(Service old, ServiceSpec next, bool isByHand) =>
+    [
+        .. ScopesOf(next).Where(scope =>
+            old.ManualMaintenance.Contains(scope) || (isByHand && !ScopesOf(old.Spec).Contains(scope))),
+    ];
+
+    /// <summary>Adds the service's manual pages to a spec that has none in their scopes.</summary>
+    public static ServiceSpec KeepManual(Service? old, ServiceSpec spec)
+    {
+        if (old is not { ManualMaintenance.IsEmpty: false } || !GatewayOptions.Domains.IsSet(spec))
+            return spec;
+        var option = RouteOptions.MaintenancePage;
+        if (old.ManualMaintenance.Contains("") && !option.IsSet(spec) && option.TextIn(old.Spec) is { } page)
+            spec = spec with { Labels = spec.Labels.SetItem(option.Label, page) };
+        var own = RouteOptions.Scoped.Of(spec);
+        var missing = RouteOptions.Scoped.Of(old.Spec).Where(item => IsManual(old, item)
+            && !own.Any(other => other.Option == option && other.Route == item.Route)).ToList();
+        return missing.Count == 0 ? spec : ScopedOptions.WithItems(spec, [.. own, .. missing]);
+    }
+
+    public static ServiceSpec WithoutManual(Service service)
+    {
+        var spec = service.Spec;
+        if (service.ManualMaintenance.IsEmpty)
+            return spec;
+        if (service.ManualMaintenance.Contains(""))
+            spec = spec with { Labels = spec.Labels.Remove(RouteOptions.MaintenancePage.Label) };
+        return ScopedOptions.WithItems(spec, RouteOptions.Scoped.Of(spec).Where(item => !IsManual(service, item)));
+    }
+
+    private static bool IsPage(ScopedOption item) =>
+        item.Option == RouteOptions.MaintenancePage && item.Text is not null;
+
+    private static bool IsManual(Service service, ScopedOption item) =>
+        IsPage(item) && service.ManualMaintenance.Contains(item.Route);
+}

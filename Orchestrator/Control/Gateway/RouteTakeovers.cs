@@ -1,0 +1,195 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>
+/// Moves a route to another service of a stack only when that service is ready. The specs change at once. The new owner
+/// has <see cref="Service.PendingRoutes"/>, and the old one <see cref="Service.FormerRoutes"/>. Pure.
+/// </summary>
+internal static class RouteTakeovers
+{
+    /// <summary>Frees the routes of a service that is to be pruned, so that another one can claim them.</summary>
+    public static IEnumerable<Change> Release(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        var labels = service.Spec.Labels.RemoveRange(OptionsOf(service.Spec).Keys);
+        var next = service with { Spec = service.Spec with { Labels = labels } };
+        return Revisions.Next(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
+    }
+
+    /// <summary>Keeps each route that a deployment has moved with the service that serves it.</summary>
+    /// <param name="before">the view of the stack's namespace</param>
+    /// <param name="after">the same with the deployment's changes</param>
+    /// <param name="requested">the names of the services that the deployment describes</param>
+    public static IEnumerable<Change> Begin(
+        StateSnapshot before, StateSnapshot after, string stack, IReadOnlyCollection<string> requested)
+    {
+        var services = new StackObjects(after, stack).Services.ToList();
+        var served = services.Select(service => before.Service(service.Id)).OfType<Service>()
+            .ToDictionary(old => old.Id, old => old with { Spec = Served(before, old) });
+        var servers = served.Values.SelectMany(old => NamesOf(old.Spec), (old, name) => (name, old.Id))
+            .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
+        var owners = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
+        foreach (var service in services)
+        {
+            var pending = GatewayOptions.RoutesOf(service.Spec).Where(route => IsServedByOther(route, service.Id))
+                .Select(GatewayOptions.NameOf).ToImmutableArray();
+            var former = served.TryGetValue(service.Id, out var old) ? FormerOf(old, service) : null;
+            if (!pending.SequenceEqual(service.PendingRoutes) || former is not null || service.FormerRoutes is not null)
+                yield return Change.Update(service with { PendingRoutes = pending, FormerRoutes = former });
+        }
+
+        // A longer path or an exact host also takes requests from a service that keeps its own route.
+        bool IsServedByOther(HttpRoute route, ServiceId owner)
+        {
+            var name = Matching(route).FirstOrDefault(other => servers.Contains(other)
+                || RouteIndex.Of(before).OwnerOf(HostOf(other), PathOf(other)) is { PendingRoutes.IsEmpty: true });
+            if (name is null || servers[name].Contains(owner))
+                return false;
+            return name == GatewayOptions.NameOf(route)
+                ? servers.Contains(name)
+                : RouteIndex.Of(after).OwnerOf(HostOf(name), PathOf(name)) is not null;
+        }
+
+        FormerRoutes? FormerOf(Service old, Service service)
+        {
+            var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
+            var routes = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(service.Spec), GatewayOptions.NameOf)
+                .Where(route => isPruned || owners.Contains(GatewayOptions.NameOf(route))).ToList();
+            if (routes.Count == 0)
+                return null;
+            // Nodes no longer detect the port of a service whose spec does not need it.
+            var port = TargetPorts.IsNeeded(service.Spec) ? 0 : InferredPortOf(before, old);
+            return new FormerRoutes
+            {
+                Routes = [.. routes.Select(one => one is { Port: 0, RedirectTo: "" } ? one with { Port = port } : one)],
+                Labels = OptionsOf(old.Spec),
+            };
+        }
+    }
+
+    /// <summary>The spec without the routes that are pending, and with the former ones that it still serves.</summary>
+    public static ServiceSpec Served(StateSnapshot state, Service service)
+    {
+        var spec = service.Spec;
+        if (service is { PendingRoutes.IsEmpty: true, FormerRoutes: null })
+            return spec;
+        var former = FormerRoutesOf(state, service).ToList();
+        var routes = GatewayOptions.RoutesOf(spec).ExceptBy(service.PendingRoutes, GatewayOptions.NameOf).ToList();
+        if (former.Count == 0)
+            return WithRoutes(spec, routes);
+        var labels = spec.Labels.RemoveRange(OptionsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
+        var earlier = spec with { Labels = labels };
+        return GatewayOptions.Domains.IsSet(spec)
+            ? AccessRules.Hold(WithRoutes(spec, [.. routes, .. former]), earlier)
+            : WithRoutes(earlier, former);
+    }
+
+    /// <summary>Completes the takeovers of the stack's ready services, and clears the routes that have moved.</summary>
+    /// <param name="context">with the view of the stack's namespace</param>
+    public static Decision Decide(ReconcileContext context, string stack)
+    {
+        DateTimeOffset? wakeAt = null;
+        foreach (var service in new StackObjects(context.State, stack).Services)
+        {
+            if (service.FormerRoutes is not null && EndOfFormerRoutes(context, service) is { IsEmpty: false } end)
+                return new(end, null);
+            if (service.PendingRoutes.IsEmpty || Revisions.WasRolledBack(service))
+                continue;
+            var rollout = new ServiceRollout(context, service, DateTimeOffset.MinValue);
+            var status = rollout.Decide();
+            if (status.Stage == RolloutStage.Ready && Listens(rollout))
+                return new([Change.Update(service with { PendingRoutes = [] })], null);
+            wakeAt = new[] { wakeAt, status.WakeAt }.Min();
+        }
+        return new([], wakeAt);
+    }
+
+    /// <summary>For a service whose tasks are ready, and which has pending routes.</summary>
+    public static RolloutStatus StatusOf(ServiceRollout rollout, DateTimeOffset now)
+    {
+        var route = rollout.Service.PendingRoutes[0];
+        if (Listens(rollout))
+            return new(RolloutStage.Pending, $"taking over {route}");
+        var deadline = rollout.Tasks.Max(task => task.RunningSince ?? task.Meta.CreatedAt)
+            + ServiceOptions.UpdateDeadline.Of(rollout.Service.Spec);
+        var reason = $"its tasks do not listen on their port, so it has not taken over {route}";
+        return deadline > now ? new(RolloutStage.Pending, reason, deadline) : new(RolloutStage.Failed, reason);
+    }
+
+    /// <summary>The names of the routes that could receive this route's requests, in the gateway's order.</summary>
+    public static IEnumerable<string> Matching(HttpRoute route)
+    {
+        List<string> hosts = [route.Host];
+        if (!DomainName.IsWildcard(route.Host) && route.Host.Split('.', 2) is [_, var parent])
+            hosts.Add($"*.{parent}");
+        foreach (var host in hosts)
+        {
+            for (var path = route.Path; path.Length > 0; path = path[..path.LastIndexOf('/')])
+                yield return host + path;
+            yield return host;
+        }
+    }
+
+    public static string HostOf(string name) => name.Split('/', 2)[0];
+
+    public static string PathOf(string name) => name[HostOf(name).Length..];
+
+    /// <summary>A program without a health check counts as running before it listens.</summary>
+    private static bool Listens(ServiceRollout rollout) =>
+        rollout.Tasks.TrueForAll(task => !task.Status.Serves || task.Status.Detected is { Listening.IsEmpty: false });
+
+    /// <summary>A service without domains of its own also serves the routes that nobody has taken.</summary>
+    private static IEnumerable<HttpRoute> FormerRoutesOf(StateSnapshot state, Service service) =>
+        (service.FormerRoutes?.Routes ?? []).Where(route =>
+            RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is { } owner
+                ? owner.Id != service.Id && owner.PendingRoutes.Contains(GatewayOptions.NameOf(route))
+                : !GatewayOptions.Domains.IsSet(service.Spec));
+
+    /// <summary>If the new owner was removed before it took over, the service gets its domains back.</summary>
+    private static ImmutableArray<Change> EndOfFormerRoutes(ReconcileContext context, Service service)
+    {
+        var (state, former) = (context.State, service.FormerRoutes!);
+        var isOwned = FormerRoutesOf(state, service)
+            .ToLookup(route => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is not null);
+        if (isOwned[true].Any())
+            return [];
+        var next = service with { FormerRoutes = null };
+        var restored = next with { Spec = Served(state, service) };
+        return isOwned[false].Count() == former.Routes.Length && RouteAdmission.Check(state, restored) is null
+            ? [.. Revisions.Next(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]
+            : [Change.Update(next)];
+    }
+
+    private static int InferredPortOf(StateSnapshot state, Service old) => state.TasksOf(old.Id).Values
+        .Where(task => task.Status.Serves).Select(task => TargetPorts.Of(state, old, task))
+        .FirstOrDefault(port => port > 0, TargetPorts.Declared(old.Spec));
+
+    private static IEnumerable<string> NamesOf(ServiceSpec spec) =>
+        GatewayOptions.RoutesOf(spec).Select(GatewayOptions.NameOf);
+
+    /// <summary>Without the options of the mesh, if the service has that too.</summary>
+    private static ImmutableSortedDictionary<string, string> OptionsOf(ServiceSpec spec) => StringMap.Empty.AddRange(
+        spec.Labels.Where(label => HttpOptions.Ports.IsSet(spec)
+            ? GatewayOptions.All.Any(option => option.Label == label.Key)
+            : GatewayRules.DependsOnProxy(label.Key)));
+
+    private static ServiceSpec WithRoutes(ServiceSpec spec, List<HttpRoute> routes)
+    {
+        var labels = spec.Labels.Remove(GatewayOptions.Domains.Label).Remove(GatewayOptions.Redirects.Label);
+        foreach (var same in routes.GroupBy(route => route.RedirectTo.Length > 0))
+            labels = labels.Add(
+                same.Key ? GatewayOptions.Redirects.Label : GatewayOptions.Domains.Label,
+                string.Join(',', same.Select(ItemOf)));
+        return ScopedOptions.WithItems(spec with { Labels = labels }, RouteOptions.Scoped.Of(spec));
+
+        static string ItemOf(HttpRoute route) => route switch
+        {
+            { RedirectTo.Length: > 0 } => $"{route.Host}={route.RedirectTo}",
+            { Port: > 0 } => $"{GatewayOptions.NameOf(route)}={route.Port}",
+            _ => GatewayOptions.NameOf(route),
+        };
+    }
+}

@@ -1,0 +1,46 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>The gateway's options for the tasks that run, which may be older than the spec. Pure.</summary>
+internal static class ServedSpecs
+{
+    /// <summary>The service with the routes that it serves now, and the access rules of all its tasks.</summary>
+    public static Service Of(StateSnapshot state, Service service)
+    {
+        var spec = RouteTakeovers.Served(state, service);
+        if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
+            foreach (var revision in EarlierRevisions(state, service))
+                spec = AccessRules.Hold(spec, LastOf(state, service.Id, revision));
+        return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
+    }
+
+    /// <summary>
+    /// The last spec with the tasks of this revision. A change of options alone applies to running tasks at once.
+    /// A spec without domains says nothing about the routes that its tasks may still serve.
+    /// </summary>
+    public static ServiceSpec LastOf(StateSnapshot state, ServiceId service, ulong revision)
+    {
+        var own = state.Revision(service, revision)!.Spec;
+        var specs = state.RevisionsOf(service).Select(other => other.Spec)
+            .Where(other => TemplateIdentity.AreSameVersion(own, other)).ToList();
+        return specs.FindLast(GatewayOptions.Domains.IsSet) ?? specs[^1];
+    }
+
+    /// <summary>Requests that are held during an unfinished update may still reach the version before it.</summary>
+    private static IEnumerable<ulong> EarlierRevisions(StateSnapshot state, Service service)
+    {
+        var tasks = state.TasksOf(service.Id).Values;
+        var revisions = tasks.Where(task => task.Status.State.HoldsResources()).Select(task => task.Revision)
+            .ToHashSet();
+        if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
+            && state.Revision(service.Id, from) is not null
+            && !tasks.Any(task => task.Revision == service.TemplateRevision && task.Status.Serves))
+            revisions.Add(from);
+        if (service.FormerRoutes is null)
+            revisions.Remove(service.TemplateRevision);
+        return revisions.OrderDescending();
+    }
+}

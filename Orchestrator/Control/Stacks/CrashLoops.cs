@@ -1,0 +1,62 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>
+/// Decides when a service that keeps crashing fails its deployment. Many programs crash until their database accepts
+/// connections, so only a run that began after the other services had started is evidence. Pure.
+/// </summary>
+/// <param name="services">all that the deployment waits for</param>
+internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<ServiceRollout> services, DateTimeOffset since)
+{
+    /// <summary>A program without a health check counts as running while it still initializes its data.</summary>
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20);
+
+    /// <returns>null if no slot of the service has an unrecovered crash</returns>
+    public RolloutStatus? Of(ServiceRollout rollout)
+    {
+        var spec = rollout.Service.Spec;
+        if (rollout.Tasks.Where(rollout.IsUnproven).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
+            return null;
+        var last = task.Status.Restarts > 0 ? task : context.State.Task(task.Restart!.Replaces);
+        var error = last is { Status.Error.Length: > 0 } ? $": {last.Status.Error}" : "";
+        var reason = CrashesOf(task) == 1
+            ? $"a task has crashed, and has not recovered yet{error}"
+            : $"its tasks have crashed {CrashesOf(task)} times in a row{error}";
+        if (WorkloadUpdates.AppliesTo(spec) || task.Status.Restarts > 0)
+        {
+            var deadline = since + ServiceOptions.UpdateDeadline.Of(spec);
+            return deadline <= context.Now && !task.Status.Serves
+                ? new(RolloutStage.Failed, reason)
+                : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
+        }
+        var began = last?.Restart?.NotBefore ?? task.Meta.CreatedAt;
+        var isLoop = CrashesOf(task) >= Restarts.CrashLoop && began >= since
+            && services.Where(other => other != rollout).All(other => !(StartedAt(other) > began));
+        return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
+    }
+
+    private static int CrashesOf(ServiceTask task) => Math.Max(task.Status.Restarts, task.Restart?.Failures ?? 0);
+
+    /// <summary>Such a job fails by itself, after as many attempts as its author has chosen.</summary>
+    private static bool HasRetryLimit(ServiceSpec spec) => spec.Mode.IsJob
+        && (ServiceOptions.BackoffLimit.Of(spec) is not null || spec.Template.Restart?.MaxAttempts > 0);
+
+    /// <summary>Held and crashed tasks do not count: they may be waiting for the crashing service.</summary>
+    /// <returns>null if the service has started no task</returns>
+    private DateTimeOffset? StartedAt(ServiceRollout other)
+    {
+        if (ServiceOptions.Schedule.IsSet(other.Service.Spec))
+            return null;
+        var isOneShot = OneShots.Includes(context.State, other.Service);
+        return other.Tasks.Where(task => task is { IsReleased: true, NodeId: not null } && !other.IsUnproven(task))
+            .Max(task => task.Status switch
+            {
+                _ when task.Status.State.IsTerminal() => task.Meta.UpdatedAt,
+                { State: TaskState.Running } when !isOneShot => task.RunningSince + WarmUp,
+                _ => DateTimeOffset.MaxValue,
+            });
+    }
+}

@@ -1,0 +1,89 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>Carries out the deployments of stacks, and records the changes that other commands make to them.</summary>
+public sealed class DeploymentController : IController
+{
+    /// <summary>Docker's client changes a stack with many requests, which should become one revision.</summary>
+    internal static readonly TimeSpan Gathering = TimeSpan.FromSeconds(1);
+
+    /// <summary>By key: when a change of the stack is due to be recorded; null until the next decision.</summary>
+    private readonly Dictionary<string, DateTimeOffset?> _unrecorded = new(StringComparer.Ordinal);
+
+    public string Name => "deployments";
+
+    public TableSet Watches { get; } = new(Table.Services, Table.Tasks, Table.Autoscalers, Table.StackRevisions);
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    {
+        var state = change.Snapshot;
+        if (state.Level < Formats.Version05)
+            return [];
+        if (change.Keys is null || before.Level < Formats.Version05)
+        {
+            var all = state.Services.Values.Select(KeyOf).OfType<string>()
+                .Union(state.All(StoredKinds.StackRevisions).Values.Select(KeyOf).OfType<string>()).ToList();
+            all.ForEach(key => _unrecorded.TryAdd(key, null));
+            return all;
+        }
+        var keys = new HashSet<string>(StringComparer.Ordinal);
+        var services = new HashSet<ServiceId>();
+        foreach (var changed in change.Keys)
+            if (changed.Table == Table.StackRevisions)
+                keys.Add(KeyOf(state.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)
+                    ?? before.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)) ?? "");
+            else if (changed.Table != Table.Tasks)
+                services.Add(new(changed.Key));
+            else if ((state.Task(new(changed.Key)) ?? before.Task(new(changed.Key))) is { } task)
+                services.Add(task.ServiceId);
+        foreach (var id in services)
+            keys.UnionWith(Affected(before.Service(id), state.Service(id), state));
+        keys.Remove("");
+        return keys;
+    }
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var parts = key.Split('/', 2);
+        var stack = parts[1];
+        context = context with { State = context.State.In(parts[0]) };
+        if (_unrecorded.TryGetValue(key, out var recordAt) && recordAt is null)
+            _unrecorded[key] = recordAt = context.Now + Gathering;
+        if (recordAt <= context.Now)
+        {
+            if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } record)
+                return new([new Transaction { Changes = record }], context.Now);
+            _unrecorded.Remove(key);
+            recordAt = null;
+        }
+        var routes = RouteTakeovers.Decide(context, stack);
+        var decision = routes.Changes.IsEmpty ? DeploymentLifecycle.Advance(context, stack) : routes;
+        return new(
+            decision.Changes.IsEmpty ? [] : [new Transaction { Changes = decision.Changes }],
+            new[] { recordAt, routes.WakeAt, decision.WakeAt }.Min());
+    }
+
+    private static string? KeyOf(IStoreObject? value) => value switch
+    {
+        StackRevision revision => $"{revision.Namespace}/{revision.Stack}",
+        Service service when StackObjects.StackOf(service) is { } stack => $"{service.Namespace}/{stack}",
+        _ => null,
+    };
+
+    private List<string> Affected(Service? old, Service? service, StateSnapshot state)
+    {
+        List<string> keys = [.. new[] { KeyOf(old), KeyOf(service) }.OfType<string>()];
+        if (keys.Count == 0)
+            return keys;
+        if (old?.Revision != service?.Revision)
+        {
+            keys.ForEach(key => _unrecorded.TryAdd(key, null));
+            return keys;
+        }
+        var isActive = !service!.PendingRoutes.IsEmpty || !old!.PendingRoutes.IsEmpty
+            || new StackRevisions(state.In(service.Namespace), StackObjects.StackOf(service)!).Active.Any();
+        return isActive ? keys : [];
+    }
+}

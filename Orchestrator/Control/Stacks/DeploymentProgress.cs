@@ -1,0 +1,52 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Services;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>Decides how far the services of a running deployment are. Pure.</summary>
+internal static class DeploymentProgress
+{
+    /// <param name="context">with the view of the stack's namespace</param>
+    public static RolloutStatus Of(ReconcileContext context, StackRevision revision)
+    {
+        var deployment = revision.Deployment!;
+        var names = deployment.Services.ToHashSet(StringComparer.Ordinal);
+        var statuses = new List<(string Name, RolloutStatus Status)>();
+        var rollouts = new List<ServiceRollout>();
+        foreach (var recorded in revision.Services.Where(one => names.Contains(one.Spec.Name)))
+        {
+            var service = context.State.ServiceNamed(recorded.Spec.Name);
+            if (service is not null && TemplateIdentity.AreSameVersion(service.Spec, recorded.Spec))
+                rollouts.Add(new(context, service, deployment.StartedAt));
+            else
+                statuses.Add((recorded.Spec.Name, OfOtherVersion(service)));
+        }
+        var loops = new CrashLoops(context, rollouts, deployment.StartedAt);
+        statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, loops))));
+        if (statuses.Count == 0)
+            return RolloutStatus.Ready;
+        var (name, worst) = statuses.MaxBy(one => (one.Status.Stage, one.Status.Reason.Length > 0));
+        return new(
+            worst.Stage, worst.Reason.Length > 0 ? $"service {name}: {worst.Reason}" : "",
+            statuses.Min(one => one.Status.WakeAt));
+    }
+
+    /// <summary>The failure is reported when the earlier version runs again.</summary>
+    private static RolloutStatus OfOtherVersion(Service? service)
+    {
+        if (service is null || !Revisions.WasRolledBack(service))
+            return new(RolloutStage.Replaced);
+        var status = service.UpdateStatus!;
+        return new(status.IsUnderWay ? RolloutStage.Pending : RolloutStage.Failed, status.Message);
+    }
+
+    private static RolloutStatus Of(ReconcileContext context, ServiceRollout rollout, CrashLoops loops)
+    {
+        var status = rollout.Decide();
+        if (status.Stage == RolloutStage.Pending && loops.Of(rollout) is { } crashes)
+            return crashes with { WakeAt = status.WakeAt ?? crashes.WakeAt };
+        return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty
+            ? RouteTakeovers.StatusOf(rollout, context.Now)
+            : status;
+    }
+}

@@ -1,0 +1,122 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>Keeps a deployment from interrupting a one-shot service that an earlier one has started. Pure.</summary>
+internal static class OneShots
+{
+    /// <summary>The end of a task triggers no reconciliation of the services that wait for it.</summary>
+    public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A job without a schedule, or a service whose completion another one awaits.</summary>
+    public static bool Includes(StateSnapshot state, Service service) =>
+        IsUnscheduledJob(service.Spec) || IsMigration(state, service);
+
+    /// <summary>Other services wait for it, so it probably uses the stack's database.</summary>
+    public static bool IsMigration(StateSnapshot state, Service service)
+    {
+        var spec = service.Spec;
+        if (ServiceOptions.Schedule.IsSet(spec))
+            return false;
+        // A rollback drops the wait for an unfinished migration, so earlier specs count for a service that ends.
+        var ends = spec.Mode.IsJob
+            || spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure;
+        return spec.Labels.ContainsKey(WorkloadLabels.Hook)
+            || state.Claims.StartingWith(Claim.OnAwaited(service.Namespace, spec.Name))
+                .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
+                    ?? (ends ? state.Revisions.GetValueOrDefault(claim.Value)?.Spec : null))
+                .OfType<ServiceSpec>().SelectMany(other => ServiceOptions.DependsOn.Of(other))
+                .Any(after => after.Condition == StartCondition.Completed
+                    && after.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>The tasks of the stack's one-shot services that run, or may start at any moment.</summary>
+    /// <param name="state">the view of the stack's namespace</param>
+    public static List<ServiceTask> RunningIn(StateSnapshot state, string stack) =>
+    [
+        .. new StackObjects(state, stack).Services.Where(service => Includes(state, service))
+            .SelectMany(service => state.TasksOf(service.Id).Values).Where(task => IsRunning(state, task)),
+    ];
+
+    /// <returns>the running one-shot that the service waits for, and how to stop it; null if there is none</returns>
+    public static string? AwaitedBy(StateSnapshot state, Service service)
+    {
+        foreach (var id in service.AwaitedTasks)
+            if (state.Task(id) is { } task && IsRunning(state, task))
+                return Describe(state, task);
+        return null;
+    }
+
+    public static string Describe(StateSnapshot state, ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        return $"{spec.Name}, which is still running. To stop that run, and start a new one: swarmnet service update "
+            + $"--force {spec.Name}{Namespaces.Flag(spec.Namespace)}";
+    }
+
+    /// <summary>Makes the services that a deployment has changed wait for the one-shots that were running.</summary>
+    /// <param name="before">the view of the stack's namespace</param>
+    /// <param name="after">the same with the deployment's changes</param>
+    public static IEnumerable<Change> Protect(StateSnapshot before, StateSnapshot after, string stack)
+    {
+        var oneShots = new StackObjects(before, stack).Services.Where(service => Includes(before, service)).ToList();
+        var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
+        var running = tasks.FindAll(task => MayRun(before, task));
+        // The leader may release one of these before the deployment is stored.
+        foreach (var held in tasks.Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+            .Except(running))
+            yield return Change.Require(held);
+        var migrations = oneShots.Where(one => IsMigration(before, one)).Select(one => one.Id).ToHashSet();
+        foreach (var service in running.Count == 0 ? [] : new StackObjects(after, stack).Services)
+        {
+            var old = before.Service(service.Id);
+            var awaited = running.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
+            if (awaited.Count > 0 && (old is null ? Includes(after, service) : ReplacesTasks(old, service)))
+                yield return Change.Update(service with
+                {
+                    AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = WithOpenRuns(service, old, awaited),
+                });
+        }
+    }
+
+    /// <summary>The same for the changes that update one service, as a deploy webhook does.</summary>
+    public static ImmutableArray<Change> Protect(StateSnapshot state, Service old, ImmutableArray<Change> changes)
+    {
+        if (state.Level < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
+            || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
+            return changes;
+        foreach (var change in Protect(state.In(old.Namespace), after.In(old.Namespace), stack))
+            changes = change.Kind == ChangeKind.Require
+                ? changes.Add(change)
+                : ImmutableArray.CreateRange(changes, own =>
+                    own.Key == change.Key && own.Value is Service ? own with { Value = change.Value } : own);
+        return changes;
+    }
+
+    private static bool IsUnscheduledJob(ServiceSpec spec) => spec.Mode.IsJob && !ServiceOptions.Schedule.IsSet(spec);
+
+    private static bool ReplacesTasks(Service old, Service next) => next.Spec.Mode.IsJob
+        ? IsUnscheduledJob(next.Spec) && next.Job?.LastRun != old.Job?.LastRun
+        : next.TemplateRevision != old.TemplateRevision || next.UpdateStatus?.StartedAt != old.UpdateStatus?.StartedAt;
+
+    /// <summary>A job's new run has ended the earlier ones, whose tasks would then be stopped.</summary>
+    private static JobStatus? WithOpenRuns(Service service, Service? old, List<ServiceTask> awaited)
+    {
+        if (service.Job is not { } job || old?.Job is not { } earlier)
+            return service.Job;
+        var open = earlier.Runs.Where(run => run.IsOpen
+            && awaited.Exists(task => task.ServiceId == service.Id && task.Run == run.Number)).ToList();
+        return job with { Runs = [.. job.Runs.Select(run => open.Find(one => one.Number == run.Number) ?? run)] };
+    }
+
+    /// <summary>A task that reports an error before its start, such as a failing pull, has done no work.</summary>
+    private static bool IsRunning(StateSnapshot state, ServiceTask task) => MayRun(state, task)
+        && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
+
+    private static bool MayRun(StateSnapshot state, ServiceTask task) =>
+        task is { IsReleased: true, Desired: <= TaskState.Complete }
+        && !task.Status.State.IsTerminal() && !NodeFitness.IsLost(state, task);
+}

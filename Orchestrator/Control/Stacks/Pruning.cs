@@ -1,0 +1,135 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>
+/// Removes the objects that a deployment prunes. Old tasks serve during an update, and after a failed one, and may call
+/// any of them. Pruning therefore waits until the deployment's services are ready. Pure.
+/// </summary>
+/// <remarks>Each state is the view of the stack's namespace.</remarks>
+internal static class Pruning
+{
+    /// <summary>False if the last deployment has succeeded, and this one changes no remaining service.</summary>
+    /// <param name="services">the names of those that the deployment describes</param>
+    public static bool MustWaitFor(
+        StateSnapshot before, StateSnapshot after, string stack, IEnumerable<string> services) =>
+        new StackRevisions(before, stack).Newest is { HasSucceeded: false, IsExternal: false }
+        || OneShots.RunningIn(before, stack).Count > 0
+        || services.Select(after.ServiceNamed).OfType<Service>().Any(service =>
+            before.Service(service.Id)?.Revision != service.Revision
+            || service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true });
+
+    /// <summary>Whether a service must go at once, because another one takes its data or a host port.</summary>
+    public static bool MustPrecede(StateSnapshot before, StateSnapshot after, Service pruned) =>
+        after.Services.Values.Where(next => before.Service(next.Id)?.Revision != next.Revision).Any(next =>
+        {
+            var old = before.Service(next.Id)?.Spec;
+            var gained = DataOf(next.Spec).Except(DataOf(old)).ToList();
+            return DataOf(pruned.Spec).Any(source => gained.Exists(other => MountSources.Overlap(source, other)))
+                || HostPortsOf(next.Spec).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned.Spec)).Any()
+                || (old is null && UsesHostNetwork(next.Spec) && UsesHostNetwork(pruned.Spec));
+        });
+
+    /// <summary>The volumes and host paths that the tasks can write to.</summary>
+    public static IEnumerable<string> DataOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
+        .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch())
+        .Select(mount => Path.TrimEndingDirectorySeparator(mount.Source));
+
+    /// <summary>Removes a service early if its tasks leave no room on the nodes for those of the deployment.</summary>
+    public static ImmutableArray<Change> ToUnblock(ReconcileContext context, StackRevision revision)
+    {
+        var (state, deployment) = (context.State, revision.Deployment!);
+        var pruned = Remaining(state, revision).OfType<Service>().ToList();
+        if (pruned.Count == 0)
+            return [];
+        foreach (var service in deployment.Services.Select(state.ServiceNamed).OfType<Service>())
+        {
+            ServiceTask[] refused = [.. state.TasksOf(service.Id).Values
+                .Where(task => task.Desired <= TaskState.Complete && HeldResources.IsRefused(task))];
+            if (refused.Length == 0 || !Fits(pruned) || Fits([]))
+                continue;
+            var needed = pruned.ToList();
+            foreach (var one in pruned)
+                if (Fits(needed.FindAll(other => other != one)))
+                    needed.Remove(one);
+            return MustWait(state, revision) ? [] : [Change.Require(revision), .. Remove(context, needed)];
+
+            // Tasks that are stopping release their resources without a further removal.
+            bool Fits(List<Service> removed) => HeldResources.Placeable(
+                state.Unscoped, context.Now, refused, removed.SelectMany(one => state.TasksOf(one.Id).Values)
+                    .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
+        }
+        return [];
+    }
+
+    /// <summary>Removes the next objects, or ends the deployment. Empty while it has to wait.</summary>
+    public static ImmutableArray<Change> Next(ReconcileContext context, StackRevision revision)
+    {
+        var state = context.State;
+        var remaining = Remaining(state, revision).ToList();
+        if (MustWait(state, revision))
+            return [];
+        var inUse = new InUse(state);
+        var pruned = remaining.Select(value => value.Key).ToHashSet(StringComparer.Ordinal);
+        var isFree = remaining.ToLookup(value => value switch
+        {
+            Service service => inUse.ServicesOf(service).All(user => pruned.Contains(user.Key)),
+            TaskFile file => !FileVersions.Of(state, file).Any(inUse.IsUsed),
+            _ => true,
+        });
+        if (isFree[true].OfType<Service>().ToList() is [_, ..] services)
+            return [Change.Require(revision), .. Remove(context, services)];
+        if (isFree[true].FirstOrDefault() is { } next)
+            return [Change.Require(revision), .. Remove(context, next)];
+        var deployment = revision.Deployment! with
+        {
+            State = DeploymentState.Succeeded, Warnings = [.. isFree[false].Select(WarningFor)],
+        };
+        return [Change.Update(revision with { Deployment = deployment })];
+    }
+
+    private static IEnumerable<IStoreObject> Remaining(StateSnapshot state, StackRevision revision) =>
+        revision.Deployment!.Removals.Select(removal => StoredKinds.Of(removal.Table).Find(state, removal.Key))
+            .OfType<IStoreObject>();
+
+    /// <summary>A removal would interrupt a migration or a restore.</summary>
+    private static bool MustWait(StateSnapshot state, StackRevision revision)
+    {
+        var pruned = Remaining(state, revision).OfType<Service>().ToList();
+        return pruned.Count > 0 && (OneShots.RunningIn(state, revision.Stack).Count > 0
+            || pruned.SelectMany(service => state.TasksOf(service.Id).Values)
+                .Any(task => VolumeHolds.RestoredBy(state, task) is not null));
+    }
+
+    private static IEnumerable<Change> Remove(ReconcileContext context, List<Service> services) =>
+        services.SelectMany(service => RemovalOrder.Begin(context.State, service, context.Now));
+
+    private static IEnumerable<Change> Remove(ReconcileContext context, IStoreObject value)
+    {
+        if (value is BackupPolicy policy)
+            return new BackupCatalog(context.State).Remove(policy);
+        if (value is not TaskFile file)
+            return [Change.Delete(value)];
+        TaskFile[] versions = [.. FileVersions.Of(context.State, file)];
+        return versions.Select(Change.Delete).Concat(StackRetention.Retain(context.State, versions, context.Now));
+    }
+
+    private static string WarningFor(IStoreObject value) => value switch
+    {
+        TaskFile file => $"kept {(file is Secret ? "secret" : "config")} {file.Name}: it is still in use",
+        _ => $"kept service {((Service)value).Spec.Name}: it authenticates the requests of other services",
+    };
+
+    private static IEnumerable<(PortProtocol, uint)> HostPortsOf(ServiceSpec? spec) => (spec?.Endpoint?.Ports ?? [])
+        .Where(port => port is { Mode: PublishMode.Host, Published: > 0 })
+        .Select(port => (port.Protocol, port.Published));
+
+    private static bool UsesHostNetwork(ServiceSpec spec) =>
+        spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host);
+}

@@ -1,0 +1,121 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>From best to worst: a deployment has the worst stage of its services.</summary>
+internal enum RolloutStage
+{
+    Ready,
+    AwaitsPromotion,
+    Pending,
+
+    /// <summary>Another command has changed the service's version, or has removed it.</summary>
+    Replaced,
+
+    Failed,
+}
+
+/// <param name="Reason">empty if the tasks explain the stage</param>
+/// <param name="WakeAt">when the stage can change without a change of the state</param>
+internal sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateTimeOffset? WakeAt = null)
+{
+    public static RolloutStatus Ready { get; } = new(RolloutStage.Ready);
+
+    public static RolloutStatus Pending { get; } = new(RolloutStage.Pending);
+}
+
+/// <summary>Decides whether the current version of a service is ready. Pure.</summary>
+/// <param name="since">the start of the deployment; a single earlier crash does not count</param>
+internal sealed class ServiceRollout(ReconcileContext context, Service service, DateTimeOffset since)
+{
+    /// <summary>A crash right after the start shows within this time.</summary>
+    public static readonly TimeSpan StableTime = TimeSpan.FromSeconds(1.5);
+
+    private readonly StateSnapshot _state = context.State;
+
+    public Service Service => service;
+
+    /// <summary>The wanted tasks of the current version.</summary>
+    public List<ServiceTask> Tasks => field ??= Wanted.FindAll(new UpToDate(_state, service).Is);
+
+    private List<ServiceTask> Wanted => field ??=
+    [
+        .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+            && task.Run == (service.Job?.LastRun ?? 0)
+            && !(service.Spec.Mode.IsPerNode && NodeFitness.IsLost(_state, task))),
+    ];
+
+    public RolloutStatus Decide()
+    {
+        if (service.Spec.Mode.IsJob)
+            return OfJob();
+        return UpdateGate.StatusOf(_state, service) switch
+        {
+            { State: UpdateState.Paused, Canary: > 0, HasFailed: false } canary =>
+                new(RolloutStage.AwaitsPromotion, canary.Message),
+            { IsPaused: true } paused => new(RolloutStage.Failed, paused.Message),
+            { IsUnderWay: true } status => new(RolloutStage.Pending, OneShotReason ?? status.Message),
+            _ => OfTasks(),
+        };
+    }
+
+    /// <summary>The task has replaced a crashed one, and has not outlived its predecessors yet.</summary>
+    public bool IsUnproven(ServiceTask task) =>
+        HasCrashed(task) && !(task.Status.Serves && ProvenAt(task) <= context.Now);
+
+    private string? OneShotReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
+
+    /// <summary>Scheduled runs do not belong to a deployment.</summary>
+    private RolloutStatus OfJob()
+    {
+        if (ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest is not { } run)
+            return RolloutStatus.Ready;
+        return run.Outcome switch
+        {
+            JobOutcome.Open => new(RolloutStage.Pending, OneShotReason ?? ""),
+            JobOutcome.Complete => RolloutStatus.Ready,
+            _ => new(RolloutStage.Failed, $"the job's run has not completed: {run.Message}"),
+        };
+    }
+
+    private RolloutStatus OfTasks()
+    {
+        if (Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsLast(_state, task)) is { } ended)
+            return new(RolloutStage.Failed, $"task {ended.Id} has failed and is not restarted: {ended.Status.Error}");
+        if (Tasks.Count < Wanted.Count || !Tasks.TrueForAll(IsDone)
+            || _state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task)))
+            return new(RolloutStage.Pending, OneShotReason ?? "");
+        var stableAt = Tasks.Where(task => task.Status.Serves)
+            .Max(task => HasCrashed(task) ? ProvenAt(task) : task.RunningSince + StableTime);
+        if (stableAt > context.Now)
+            return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
+        var isComplete = service.Spec.Mode.IsPerNode
+            ? ServiceReconciler.Decide(context with { State = _state.Unscoped }, service.Id).Changes.IsEmpty
+            : (ulong)Tasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
+        return isComplete ? RolloutStatus.Ready : RolloutStatus.Pending;
+    }
+
+    private bool IsDone(ServiceTask task) => task.Status.State == TaskState.Complete
+        ? Restarts.IsLast(_state, task)
+        : task.Status.Serves && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
+
+    private bool HasCrashed(ServiceTask task) => task.Status.Restarts > 0
+        ? task.Meta.UpdatedAt > since
+        : task.Restart is { Failures: > 0 } restart && (restart.Failures > 1 || restart.NotBefore > since);
+
+    /// <summary>A task that restarts in place has no record of its earlier runs.</summary>
+    private DateTimeOffset ProvenAt(ServiceTask task)
+    {
+        var monitor = service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
+        if (task.Status.Restarts > 0)
+            return task.Meta.UpdatedAt + monitor;
+        var longestRun = _state.TasksOf(service.Id).Values
+            .Where(other => other.Place == task.Place && other.Revision == task.Revision && TaskEnds.HasFailed(other))
+            .Select(other => other.Meta.UpdatedAt - other.RunningSince).Where(run => run < Defaults.StableRun).Max();
+        var margin = monitor > StableTime ? monitor : StableTime;
+        return (task.RunningSince ?? task.Meta.UpdatedAt) + (longestRun ?? TimeSpan.Zero) + margin;
+    }
+}

@@ -1,0 +1,52 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Stacks;
+
+/// <summary>
+/// Infers whether the newest revision has failed if it has no <see cref="Deployment"/>, because it was stored while a
+/// manager had version 0.4. Pure.
+/// </summary>
+internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<StackRevision> all)
+{
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
+
+    /// <summary>A rollback leaves a failed one-shot service as it is, and has not failed because of it.</summary>
+    private IEnumerable<RecordedService> SentBy(StackRevision revision) =>
+        revision.RollbackTo is not null && all.LastOrDefault(one => one.Number < revision.Number) is { } earlier
+            ? revision.Services.ExceptBy(
+                earlier.Services.Select(one => (one.Spec.Name, one.Revision)), one => (one.Spec.Name, one.Revision))
+            : revision.Services;
+
+    public bool HasFailedUpdate(StackRevision revision) => SentBy(revision).Any(recorded => WasRolledBack(recorded)
+        || IsFailedAddition(revision, recorded)
+        || (state.ServiceNamed(recorded.Spec.Name) is { } service && service.Revision == recorded.Revision
+            && UpdateGate.StatusOf(state, service) is { HasFailed: true }));
+
+    /// <summary>Users give up on a version that never becomes ready long before its deadline fails it.</summary>
+    public bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
+    {
+        if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus.State: UpdateState.Updating } service
+            || service.Revision != recorded.Revision)
+            return false;
+        var tasks = state.TasksOf(service.Id).Values.Where(new UpToDate(state, service).Is).ToList();
+        return !tasks.Exists(task => task.Status.Serves || task.Status.State == TaskState.Complete)
+            && tasks.Exists(task => task.Status.State >= TaskState.Starting && now - task.Meta.CreatedAt > StuckAfter);
+    });
+
+    /// <summary>A service that the revision added to the stack has no update that could fail.</summary>
+    private bool IsFailedAddition(StackRevision revision, RecordedService recorded)
+    {
+        if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus: null, Job: null } service)
+            return false;
+        var tasks = state.TasksOf(service.Id).Values;
+        return tasks.Any(TaskEnds.HasFailed)
+            && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown)
+            && all.LastOrDefault(one => one.Number < revision.Number) is { } earlier
+            && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
+    }
+
+    public bool WasRolledBack(RecordedService recorded) =>
+        state.ServiceNamed(recorded.Spec.Name) is { PreviousRevision: null } service
+        && service.Revision == recorded.Revision + 1;
+}

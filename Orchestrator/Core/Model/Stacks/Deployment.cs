@@ -1,0 +1,50 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The rollout of a <see cref="StackRevision"/>. The leader decides how it ends.</summary>
+[MessagePackObject]
+public sealed record Deployment
+{
+    [Key(0)] public DeploymentState State { get; init; }
+
+    /// <summary>A later submission of the same objects starts again.</summary>
+    [Key(1)] public DateTimeOffset StartedAt { get; init; }
+
+    /// <summary>The names of the services that must become ready in their recorded versions.</summary>
+    [Key(2)] public ImmutableArray<string> Services { get; init; } = [];
+
+    /// <summary>Pruned once the services are ready. The revision does not record these objects.</summary>
+    [Key(3)] public ImmutableArray<PlannedRemoval> Removals { get; init; } = [];
+
+    /// <summary>The services were all ready once, even if a later submission has failed.</summary>
+    [Key(4)] public bool WasReady { get; init; }
+
+    /// <summary>Why it has failed.</summary>
+    [Key(5)] public string Message { get; init; } = "";
+
+    /// <summary>The number of the revision that has superseded it.</summary>
+    [Key(6)] public ulong? Successor { get; init; }
+
+    /// <summary>One for each object that was still in use, and so was not pruned.</summary>
+    [Key(7)] public ImmutableArray<string> Warnings { get; init; } = [];
+
+    public bool IsActive => State is DeploymentState.Running or DeploymentState.Pruning;
+}
+
+public enum DeploymentState
+{
+    Running = 0,
+    Pruning = 1,
+    Succeeded = 2,
+    Failed = 3,
+    Superseded = 4,
+}
+
+[MessagePackObject]
+public sealed record PlannedRemoval
+{
+    [Key(0)] public required Table Table { get; init; }
+
+    [Key(1)] public required string Key { get; init; }
+}

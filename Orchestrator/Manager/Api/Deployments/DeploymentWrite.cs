@@ -1,0 +1,40 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Api.Deployments;
+
+/// <param name="Name">of the object, as in <see cref="ApiException.ConflictsWith"/></param>
+/// <param name="RunAsync">is called repeatedly, on different states</param>
+internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> RunAsync)
+{
+    /// <summary>As stored.</summary>
+    public string Namespace { get; init; } = "";
+
+    /// <summary>One of <see cref="DeploymentPhases"/>.</summary>
+    public string Phase { get; init; } = DeploymentPhases.Change;
+
+    /// <inheritdoc cref="DeploymentRequestDto.After"/>
+    public IReadOnlyList<int> After { get; init; } = [];
+
+    /// <inheritdoc cref="DeploymentRequestDto.Optional"/>
+    public bool IsOptional { get; init; }
+
+    /// <summary>A kind of <see cref="StackChangeDto"/>; null unless the write is a removal.</summary>
+    public string? RemovedKind { get; init; }
+
+    /// <returns>null unless the write removes an object of this state</returns>
+    public IStoreObject? RemovedFrom(StateSnapshot state)
+    {
+        state = state.In(Namespace);
+        return RemovedKind switch
+        {
+            StackChangeDto.Service => state.ServiceNamed(Name),
+            StackChangeDto.ServiceName => state.Named(StoredKinds.ServiceNames, Name),
+            StackChangeDto.Secret => state.SecretNamed(Name),
+            StackChangeDto.Config => state.ConfigNamed(Name),
+            StackChangeDto.BackupPolicy =>
+                state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(Namespace, Name)),
+            _ => null,
+        };
+    }
+}

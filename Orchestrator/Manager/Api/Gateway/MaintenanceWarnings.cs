@@ -1,0 +1,25 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Gateway;
+
+/// <summary>Reports what an update that describes the whole service does to its maintenance pages. Pure.</summary>
+internal static class MaintenanceWarnings
+{
+    public static IEnumerable<string> Of(Service old, Service? next)
+    {
+        if (next is null)
+            yield break;
+        var name = next.Spec.Name;
+        foreach (var scope in MaintenancePages.ScopesOf(old.Spec).Except(MaintenancePages.ScopesOf(next.Spec)))
+            yield return $"{name} no longer shows its maintenance page{(scope.Length > 0 ? $" for {scope}" : "")}";
+        foreach (var scope in next.ManualMaintenance.Intersect(old.ManualMaintenance))
+        {
+            var flag = scope.Length == 0
+                ? $"{RouteOptions.MaintenancePage.Flag} ''"
+                : $"{RouteOptions.Scoped.Flag}-rm '{scope} maintenance-page'";
+            yield return $"{name} keeps the maintenance page that was set by hand. To end it: swarmnet service update "
+                + $"{flag} {name}{Namespaces.Flag(next.Namespace)}";
+        }
+    }
+}

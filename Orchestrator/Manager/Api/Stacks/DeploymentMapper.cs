@@ -1,0 +1,79 @@
+using Orchestrator.Contracts;
+using Orchestrator.Control;
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Stacks;
+
+/// <summary>Describes a deployment's progress, and the images that the next one keeps. Pure.</summary>
+/// <remarks>Each state is the view of the stack's namespace.</remarks>
+internal static class DeploymentMapper
+{
+    /// <param name="revision">with a deployment</param>
+    public static DeploymentStatusDto Write(ReconcileContext context, StackRevision revision)
+    {
+        var deployment = revision.Deployment!;
+        return deployment.State switch
+        {
+            DeploymentState.Running => OfRunning(DeploymentProgress.Of(context, revision)),
+            DeploymentState.Pruning => new() { State = DeploymentStatusDto.Running, Message = "pruning" },
+            DeploymentState.Succeeded =>
+                new() { State = DeploymentStatusDto.Succeeded, Warnings = deployment.Warnings },
+            DeploymentState.Failed => new() { State = DeploymentStatusDto.Failed, Message = deployment.Message },
+            DeploymentState.Superseded => new()
+            {
+                State = DeploymentStatusDto.Superseded, Successor = deployment.Successor,
+                Message = Describe(context.State, revision.Stack, deployment.Successor!.Value),
+            },
+        };
+    }
+
+    /// <summary>A service that the last success lacks keeps its image, unless its deployment has failed.</summary>
+    public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
+    {
+        var history = new StackRevisions(state, stack);
+        var last = history.LastSucceeded;
+        var present = last is not null && history.HasFailed(history.Newest!)
+            ? []
+            : history.Record(new() { Stack = stack }).Services;
+        var built = history.All.SelectMany(revision => revision.BuiltImages).ToHashSet(StringComparer.Ordinal);
+        return
+        [
+            .. from service in (last?.Services ?? []).UnionBy(present, one => one.Spec.Name)
+               let image = DeployedImages.Of(service)
+               let current = state.ServiceNamed(service.Spec.Name)?.Spec.Template.Container.Image
+               select new DeployedImageDto
+               {
+                   Service = service.Spec.Name,
+                   Name = service.Spec.Labels.GetValueOrDefault(StackLabels.Image, ""),
+                   Image = image,
+                   Platforms = ServiceSpecMapper.Write(service.Spec).TaskTemplate?.Placement?.Platforms,
+                   Built = built.Contains(image) || PrivateImages.OwnerOf(image) is not null,
+                   Revision = current is null || current == image ? null : last?.Number,
+               },
+        ];
+    }
+
+    /// <summary>Only the leader ends a deployment, so that all clients see the same outcome.</summary>
+    private static DeploymentStatusDto OfRunning(RolloutStatus status) => new()
+    {
+        State = status.Stage == RolloutStage.AwaitsPromotion ? DeploymentStatusDto.Paused : DeploymentStatusDto.Running,
+        Message = Wire.OrNull(status.Reason),
+    };
+
+    private static string Describe(StateSnapshot state, string stack, ulong number)
+    {
+        var successor = new StackRevisions(state, stack).All.FirstOrDefault(one => one.Number == number);
+        var kind = successor switch
+        {
+            { IsExternal: true } => "a change by another command",
+            { RollbackTo: not null } => "a rollback",
+            _ => "a newer deployment",
+        };
+        return $"revision {number}, {kind}{(successor is { MadeBy: [_, ..] author } ? $" ({author})" : "")}";
+    }
+}
