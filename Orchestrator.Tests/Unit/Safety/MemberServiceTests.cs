@@ -3,6 +3,7 @@ using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Volumes;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
 
@@ -46,7 +47,33 @@ public sealed class MemberServiceTests
         Assert.That(MemberServices.OthersOf(State, State.ServiceNamed("web")!), Is.Empty);
     }
 
+    [Test]
+    public void One_path_on_different_nodes_is_data_of_their_own()
+    {
+        var path = new Mount { Type = MountType.Bind, Source = "/srv/db", Target = "/data" };
+        Add("left", path, spec => Only(spec, "a"));
+        Add("right", path, spec => Only(spec, "b"));
+        Assert.That(MemberServices.OthersOf(State, State.ServiceNamed("left")!).Select(one => one.Spec.Name), Does.Contain("right"));
+    }
+
+    [Test]
+    public void A_drain_moves_a_member_to_a_node_without_one()
+    {
+        var moves = new MovingCluster();
+        (_cluster, _members) = (moves.Cluster, []);
+        foreach (var volume in new[] { "one", "two" })
+            _cluster.Create(volume, Named(volume), change: spec => Only(spec, "c"));
+        _cluster.Set(Availability.Pause, "c");
+        _members = [Add("db1", Named("data1")), Add("db2", Named("data2"))];
+        _cluster.Run();
+        _cluster.Set(Availability.Active, "c");
+        moves.Drain("a");
+        moves.Run();
+        Assert.That(_members.Select(_cluster.NodesOf), Is.EquivalentTo(["b", "c"]));
+    }
+
     [TestCase(1, 2)]
+    [TestCase(2, 2)]
     [TestCase(0, 0)]
     public void An_update_of_all_follows_their_parallelism(int parallelism, int fewest)
     {
@@ -130,6 +157,56 @@ public sealed class MemberServiceTests
         Assert.That(FewestReady(), Is.EqualTo(2));
         Assert.That(_members.Select(StateOf), Is.All.EqualTo(UpdateState.Paused));
         Assert.That(_members.SelectMany(Plane.Running).Select(task => task.Revision), Is.All.EqualTo(1));
+    }
+
+    [Test]
+    public void A_broken_version_that_runs_between_its_crashes_does_not_reach_the_others()
+    {
+        UpdateAll();
+        _cluster.Run(rounds: 2);
+        Plane.Settle();
+        var broken = _members.Single(id => Plane.Running(id).Length == 0);
+        _cluster.Report(Plane.Wanted(broken).Single(), TaskState.Failed);
+        for (var round = 0; round < 4; round++)
+        {
+            if (ServiceReconciler.Decide(new(State, Plane.Now, Plane.Ids), broken).Changes is { IsEmpty: false } changes)
+                Plane.Apply([.. changes]);
+            Plane.Advance(TimeSpan.FromSeconds(5));
+        }
+        var next = Plane.Wanted(broken).Single();
+        Plane.Apply(Change.Update(next with { NodeId = State.Task(next.Restart!.Replaces)!.NodeId, Status = new() { State = TaskState.Running } }));
+        _cluster.Run();
+        Assert.That(_members.Except([broken]).SelectMany(Plane.Running).Select(task => task.Revision), Is.EqualTo([1, 1]));
+    }
+
+    [Test]
+    public void A_one_shot_that_waits_for_the_members_does_not_hold_their_update()
+    {
+        var setup = Add("setup", Named("seed"), spec => spec with
+        {
+            Labels = spec.Labels.Add(ServiceOptions.DependsOn.Label, "db1:started,db2:started"),
+            Template = spec.Template with { Restart = new() { Condition = RestartCondition.None } },
+        });
+        _cluster.Run();
+        _cluster.Report(Plane.Running(setup).Single(), TaskState.Complete);
+        Plane.UpdateService(setup, spec => spec, template: true);
+        UpdateAll();
+        _cluster.Run(rounds: 60);
+        Assert.That(_members.Select(StateOf), Is.All.EqualTo(UpdateState.Completed));
+    }
+
+    [Test]
+    public void Starts_that_never_become_ready_do_not_prolong_the_wait()
+    {
+        _cluster.Report(Plane.Running(_members[0]).Single(), TaskState.Complete);
+        for (var minute = 0; minute <= MemberOutages.Patience.TotalMinutes; minute++)
+        {
+            Plane.Settle();
+            Plane.Advance(TimeSpan.FromMinutes(1));
+            _cluster.Report(Plane.Wanted(_members[0]).Single(), TaskState.Complete);
+        }
+        Plane.Settle();
+        Assert.That(Stop("data2").Waiting, Is.Null.Or.Empty);
     }
 
     [Test]

@@ -149,14 +149,15 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
             return null;
         foreach (var task in LostAmong(members, [.. serving.Select(one => one.Id)]))
         {
+            if (rule.Pace != Pace.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
+                continue;
             var awaited = OtherMembersOf(task, rule)
                 .Where(other => !Array.Exists(serving, one => one.ServiceId == other.Id))
-                .Where(other => MemberOutages.IsAwaited(_state, other, task, Serves, now)).ToList();
-            var atOnce = rule.Pace == Pace.OneByOne ? 1 : ParallelismOf(_state.Service(task.ServiceId)!);
-            if (atOnce == 0 || awaited.Count < atOnce)
+                .FirstOrDefault(other => MemberOutages.IsAwaited(_state, other, task, Serves, now));
+            if (awaited is null)
                 continue;
             _hasWaitedForOthers = true;
-            return $"services with the same image and their own volumes stop in turn, and {awaited[0].Spec.Name} is "
+            return $"services with the same image and their own volumes stop in turn, and {awaited.Spec.Name} is "
                 + "not ready yet";
         }
         return null;

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
@@ -12,9 +13,6 @@ internal static class MemberOutages
 {
     /// <summary>Since the last sign of a member's recovery, or since a drain began.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
-
-    /// <summary>A member that has failed so often in a row is not about to be ready.</summary>
-    private const int CrashLoop = 3;
 
     /// <param name="task">of another member, which is to stop</param>
     /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
@@ -31,15 +29,21 @@ internal static class MemberOutages
         var worked = Array.FindAll(tasks, HasWorked);
         if (worked.Length == 0 || Array.Exists(wanted, one => IsHopeless(state, one, tasks)))
             return false;
+        if (isUpdating && StartGate.ReasonToWait(state, member) is not null)
+            return false; // it may be waiting for the service that is to stop
         var drain = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
         if (drain is not null && worked.MaxBy(one => one.Meta.CreatedAt)!.NodeId == task.NodeId)
             return false; // it returns only after the drain
-        // The update's deadline and the hold's operation limit these waits.
-        if (isUpdating || Array.Exists(wanted, one => one.Suspension is not null))
-            return true;
-        var latest = worked.Concat(wanted.Where(one => one.Status.State.HoldsResources()))
-            .Max(one => LastChangeOf(state, one));
-        return now < latest + Patience || now < drain + Patience;
+        if (Array.Exists(wanted, one => one.Suspension is not null))
+            return true; // the hold's operation limits this wait
+        var lastWorked = worked.Max(one => LastChangeOf(state, one));
+        // A start that follows an unsuccessful one is no sign of recovery.
+        var latest = wanted
+            .Where(one => one.Status.State.HoldsResources() && !(one.Restart?.Attempts.LastOrDefault() > lastWorked))
+            .Select(one => LastChangeOf(state, one)).Append(lastWorked).Max();
+        var deadline = ServiceOptions.UpdateDeadline.Of(member.Spec);
+        var patience = isUpdating && deadline > Patience ? deadline : Patience;
+        return now < latest + patience || now < drain + Patience;
     }
 
     /// <summary>The same change would probably break this service too, and with it the quorum.</summary>
@@ -56,14 +60,12 @@ internal static class MemberOutages
         && slot.Where(HasWorked).MaxBy(one => one.Meta.CreatedAt)?.Id == task.Id
         && !MemberServices.OthersOf(state, service).IsEmpty;
 
+    /// <summary>A running replacement proves nothing: without a health check, it serves between its crashes.</summary>
     private static bool HasLostTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
-        !tasks.Any(task => task is { Desired: <= TaskState.Complete, Status.Serves: true })
-        && tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && HasWorked(task));
+        tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && HasWorked(task));
 
-    /// <summary>Only an automatic rollback leaves no previous revision.</summary>
-    private static bool HasFailedUpdate(Service member) => member
-        is { UpdateStatus: { State: UpdateState.Paused, HasFailed: true } }
-        or { UpdateStatus.State: UpdateState.RollbackStarted or UpdateState.RollbackPaused, PreviousRevision: null };
+    private static bool HasFailedUpdate(Service member) =>
+        member.UpdateStatus is { State: UpdateState.Paused, HasFailed: true } || Revisions.WasRolledBack(member);
 
     /// <summary>It was ready, and did not crash soon afterwards.</summary>
     private static bool HasWorked(ServiceTask task) => task.RunningSince is { } since
@@ -73,10 +75,10 @@ internal static class MemberOutages
     /// <summary>The counts of failures outlast a recovery, so they matter only if the latest run has crashed.</summary>
     private static bool IsHopeless(StateSnapshot state, ServiceTask wanted, ServiceTask[] tasks)
     {
-        if (Restarts.IsLast(state, wanted) || wanted.Status is { IsRestarting: true, Restarts: >= CrashLoop })
+        if (Restarts.IsLast(state, wanted) || wanted.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
         var latest = tasks.Where(one => HasWorked(one) || TaskEnds.Counts(one)).MaxBy(one => one.Meta.CreatedAt);
-        return wanted.Restart?.Failures >= CrashLoop && latest is not null && !HasWorked(latest);
+        return wanted.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !HasWorked(latest);
     }
 
     private static DateTimeOffset LastChangeOf(StateSnapshot state, ServiceTask task) =>

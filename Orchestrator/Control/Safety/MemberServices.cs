@@ -22,8 +22,10 @@ internal static class MemberServices
             .. state.Unscoped.Services.Values.Where(other => other.Namespace == service.Namespace
                 && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image),
         ];
-        var writers = alike.SelectMany(DataOf).ToLookup(source => source);
-        var members = Array.FindAll(alike, one => DataOf(one).Any(source => writers[source].Count() == 1));
+        var writers = alike.SelectMany(DataOf, (one, source) => (one, source))
+            .ToLookup(writer => writer.source, writer => writer.one);
+        var members = Array.FindAll(alike, one => DataOf(one)
+            .Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other))));
         var isMember = Array.Exists(members, one => one.Id == service.Id);
         return isMember ? [.. members.Where(one => one.Id != service.Id)] : [];
     }
@@ -33,6 +35,11 @@ internal static class MemberServices
         service.Spec is { Mode: { Kind: ModeKind.Replicated, Replicas: 1 } } spec && spec.Template.HasMounts()
         && StackOf(service) is not null && DataOf(service).Any() && state.PolicyOf(service) is null
         && !DisruptionBudget.Of(spec).Any();
+
+    /// <summary>The same path or volume name is then other data, because it is on another node.</summary>
+    private static bool ArePinnedApart(Service one, Service other) =>
+        one.Spec.Template.Placement?.Constraints is [_, ..] own
+        && other.Spec.Template.Placement?.Constraints is [_, ..] others && !own.SequenceEqual(others);
 
     private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);
 

@@ -48,7 +48,7 @@ internal static class DrainMoves
         var reason = group.Obstacle() ?? (tried.Count >= MaxTargets ? $"gave up after {MaxTargets} nodes" : null);
         if (reason is not null)
             return Failure(move, reason);
-        foreach (var target in TargetsOf(state).Where(one => !tried.Contains(one.Id)))
+        foreach (var target in TargetsOf(state, group).Where(one => !tried.Contains(one.Id)))
             if (group.RefusalBy(target) is { } refusal)
                 reason ??= $"no node can take it; for example, {refusal}";
             else
@@ -81,11 +81,18 @@ internal static class DrainMoves
         !node.IsReady && (now - node.Status.Since).Duration() < limit;
 
     /// <summary>Nodes with enough disk space and the fewest volumes come first.</summary>
-    private static IEnumerable<Node> TargetsOf(StateSnapshot state) => state.Nodes.Values
-        .Where(node => node.TakesTasks && MemoryPressure.Of(node) is null)
-        .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))
-        .ThenBy(node => state.VolumesOn(node.Id).Count(copy => !copy.Slots.IsEmpty || copy.IsIncomplete))
-        .ThenBy(node => state.UsageOf(node.Id).Tasks);
+    private static IEnumerable<Node> TargetsOf(StateSnapshot state, MoveGroup group)
+    {
+        var members = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)
+            .SelectMany(service => MemberServices.OthersOf(state, service))
+            .SelectMany(member => state.TasksOf(member.Id).Values).Where(task => task.Desired <= TaskState.Complete)
+            .Select(task => task.NodeId ?? task.OnlyNode).ToHashSet();
+        return state.Nodes.Values.Where(node => node.TakesTasks && MemoryPressure.Of(node) is null)
+            .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))
+            .ThenBy(node => members.Contains(node.Id))
+            .ThenBy(node => state.VolumesOn(node.Id).Count(copy => !copy.Slots.IsEmpty || copy.IsIncomplete))
+            .ThenBy(node => state.UsageOf(node.Id).Tasks);
+    }
 
     private static bool IsCache(StateSnapshot state, Volume copy) => !copy.Slots.IsEmpty && copy.Slots.All(slot =>
         state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]) is { } service
