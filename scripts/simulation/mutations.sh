@@ -2,7 +2,8 @@
 # Proves that the simulations find bugs: puts one deliberate bug after the other into a scratch copy, and runs seeds until one
 # fails. The bugs are patches in Orchestrator.Tests/Testdata/mutations, each beginning with what it breaks; those named lifecycle-…
 # are for the simulations of the control plane and of whole clusters, and those named data-… for that of volumes and
-# backups. These simulations are tests. The other patches are for the simulation of the consensus.
+# backups, and those named deployment-… for that of deployments.
+# These simulations are tests. The other patches are for the simulation of the consensus.
 #
 #   scripts/simulation/mutations.sh            all
 #   scripts/simulation/mutations.sh NAME…      some, named as the files without ".patch"
@@ -79,6 +80,7 @@ for name in "${names[@]}"; do
   case $name in
     lifecycle-*) try_tests "$name" "$lifecycle_tests" ;;
     data-*) try_tests "$name" "$data_tests" ;;
+    deployment-*) SWARMNET_TEST_SCALE=all try_tests "$name" DeploymentSimulationTests ;;
     *) try "$name" ;;
   esac || missed=$((missed + 1))
 done

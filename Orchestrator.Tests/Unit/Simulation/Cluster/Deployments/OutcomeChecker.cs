@@ -1,0 +1,110 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+using static Orchestrator.Tests.Unit.Simulation.Cluster.Data.TaskFacts;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
+
+/// <summary>Deployments run one at a time, success means that their versions run, and the history is true.</summary>
+internal sealed class OutcomeChecker(SimulatedCluster cluster, ICollection<string> effects)
+{
+    private const string OneAtATime = "one deployment at a time";
+    private const string Success = "success means that the requested version runs";
+    private const string History = "the history is true";
+
+    /// <summary>For a leader to record a direct update.</summary>
+    private static readonly TimeSpan RecordingTime = TimeSpan.FromMinutes(1);
+
+    private readonly SortedSet<ulong> _succeeded = [];
+
+    /// <summary>By row and version: the last state on which a change of the revision was decided.</summary>
+    private readonly Dictionary<(string Key, ulong Version), StateSnapshot> _decidedOn = [];
+
+    private readonly HashSet<string> _recordedImages = [];
+
+    public void Proposed(StateSnapshot state, Transaction transaction)
+    {
+        foreach (var change in transaction.Changes.Where(change => change.Table == Table.StackRevisions))
+            _decidedOn[(change.Key, change.BasedOn)] = state;
+    }
+
+    public void Committed(StateSnapshot before, StateSnapshot after)
+    {
+        var (earlier, revisions) = (before.All(StoredKinds.StackRevisions), after.All(StoredKinds.StackRevisions));
+        foreach (var revision in StateChanges.Written(earlier, revisions))
+            Written(before, earlier.GetValueOrDefault(revision.Key), revision);
+        var active = revisions.Values.Where(one => one is { IsExternal: false, Deployment.IsActive: true }).ToList();
+        SafetyViolation.Unless(active.Count <= 1, OneAtATime, () => $"{active[0].Number} and {active[1].Number} are active");
+        var requested = revisions.Values.LastOrDefault(one => !one.IsExternal);
+        foreach (var service in StateChanges.Deleted(before.Services, after.Services))
+        {
+            effects.Add("pruned");
+            SafetyViolation.Unless(
+                !requested!.Deployment!.Services.Contains(service.Spec.Name), OneAtATime,
+                () => $"{service.Spec.Name} is pruned, but revision {requested.Number} needs it");
+        }
+        foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
+            SafetyViolation.Unless(
+                before.SpecOf(old).Name != StackVersion.Migration || !IsToldToStop(task) || IsToldToStop(old)
+                    || old.Status.State != TaskState.Running || !before.Node(old.NodeId!.Value)!.IsReady,
+                OneAtATime, () => $"the running migration {task.Id} is stopped");
+        foreach (var service in StateChanges.Written(before.Services, after.Services))
+        {
+            if (!service.AwaitedTasks.IsEmpty)
+                effects.Add("waited for a migration");
+            if (ImageOf(service.Spec) != ImageOf(before.Service(service.Id)?.Spec))
+                RequireRecord(service.Id, ImageOf(service.Spec));
+        }
+    }
+
+    private static string ImageOf(ServiceSpec? spec) => spec?.Template.Container.Image ?? "";
+
+    private void Written(StateSnapshot before, StackRevision? old, StackRevision revision)
+    {
+        var deployment = revision.Deployment!;
+        _recordedImages.UnionWith(revision.Services.Select(one => $"{one.Spec.Name} {ImageOf(one.Spec)}"));
+        if (old is null && revision.RollbackTo is { } target)
+            CheckTarget(before, revision.Number, target);
+        if (old?.Deployment!.State == deployment.State)
+            return;
+        effects.Add($"{(revision.IsExternal ? "external " : "")}{deployment.State}");
+        if (deployment.State is not (DeploymentState.Pruning or DeploymentState.Succeeded) || old?.Deployment!.State == DeploymentState.Pruning)
+            return;
+        _succeeded.Add(revision.Number);
+        var seen = old is null ? before : _decidedOn[(old.Key, old.Meta.Version)];
+        foreach (var recorded in revision.Services.Where(one => deployment.Services.Contains(one.Spec.Name)))
+            CheckReady(seen, revision, recorded.Spec);
+    }
+
+    private static void CheckReady(StateSnapshot state, StackRevision revision, ServiceSpec spec)
+    {
+        var tasks = state.Tasks.Values.Where(task => state.Service(task.ServiceId)?.Spec.Name == spec.Name).ToList();
+        var own = tasks.FindAll(task => ImageOf(state.SpecOf(task)) == ImageOf(spec));
+        var goal = spec.Name == StackVersion.Migration ? TaskState.Complete : TaskState.Running;
+        var isReady = own.Count(task => task.Status.State == goal) >= (int)spec.Mode.Replicas
+            && tasks.Except(own).All(task => task.Status.State != TaskState.Running || state.Node(task.NodeId!.Value)!.IsDown);
+        // Such an image never recovers.
+        var hasCrashed = Images.Is(ImageOf(spec), Images.Fails) && own.Exists(task => task.Status.State == TaskState.Failed);
+        SafetyViolation.Unless(isReady && !hasCrashed, Success, () => $"revision {revision.Number} with {spec.Name} {ImageOf(spec)}");
+    }
+
+    /// <summary>The stack's state before the rollback is the revision that precedes it.</summary>
+    private void CheckTarget(StateSnapshot before, ulong number, ulong target)
+    {
+        var current = before.All(StoredKinds.StackRevisions).Values.FirstOrDefault(one => one.Number == number - 1);
+        if (current?.RollbackTo == target || _succeeded.LastOrDefault(one => one < number - 1) is not (> 0 and var expected))
+            return;
+        effects.Add("rolled back");
+        SafetyViolation.Unless(target == expected, History, () => $"rollback {number} goes to {target}, not to {expected}");
+    }
+
+    private void RequireRecord(ServiceId id, string image) => cluster.After(RecordingTime, () =>
+    {
+        if (cluster.Rules.State.Service(id) is not { } service || ImageOf(service.Spec) != image
+            || _recordedImages.Contains($"{service.Spec.Name} {image}"))
+            return;
+        SafetyViolation.Unless(
+            !cluster.IsHealed || cluster.Hosts[0].Clock.Steady - cluster.HealedAt < RecordingTime, History,
+            () => $"no revision has {service.Spec.Name} with {image}");
+        RequireRecord(id, image);
+    });
+}

@@ -1,0 +1,59 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Tests.Unit.Simulation.Raft;
+
+namespace Orchestrator.Tests.Unit.Simulation.Cluster.Deployments;
+
+/// <summary>Checks the routes that the managers send to the nodes against the tasks that serve.</summary>
+internal sealed class TrafficChecker(ICollection<string> effects)
+{
+    private const string Rule = "traffic follows tasks";
+
+    /// <summary>The service that receives the requests for the site, while it has a ready task.</summary>
+    private ServiceId? _server;
+
+    public void Committed(StateSnapshot _, StateSnapshot state)
+    {
+        var sites = (
+            from service in state.Services.Values
+            let routes = ServiceRoutes.Of(state, service.Id, before: null)
+            where routes?.Service?.Http is { Routes.IsEmpty: false }
+            select (Service: service, Http: routes.Service!.Http!, Serving: routes.Tasks.Values.Where(task => task.Serves).ToList())).ToList();
+        foreach (var (service, http, serving) in sites)
+            foreach (var task in serving)
+                CheckTask(state, service, http, task);
+        var owners = sites.FindAll(site => site.Http.Routes.Any(route => route.Path.Length == 0));
+        SafetyViolation.Unless(owners.Count <= 1, Rule, () => "two services have the route");
+        ServiceId? server = owners is [{ Serving.Count: > 0 } owner] ? owner.Service.Id : null;
+        if (_server is { } last && server != last && state.TasksOf(last).Values.Any(task => IsUp(state, task)))
+        {
+            SafetyViolation.Unless(server is not null, Rule, () => $"the route leaves {last}, and no ready task gets it");
+            effects.Add("route moved");
+        }
+        _server = server;
+    }
+
+    private static bool IsUp(StateSnapshot state, ServiceTask task) => task.Status is { State: TaskState.Running, Error: "" }
+        && state.Node(task.NodeId!.Value)!.IsReady && (task.Desired <= TaskState.Complete || state.Service(task.ServiceId) is null);
+
+    private void CheckTask(StateSnapshot state, Service service, HttpService http, RoutedTask routed)
+    {
+        var task = state.Task(routed.Id)!;
+        var spec = state.SpecOf(task);
+        foreach (var route in http.Routes)
+        {
+            var target = routed.Targets.FirstOrDefault(one => (one.Host, one.Path) == (route.Host, route.Path));
+            if (target is not null)
+                effects.Add("old port kept");
+            var port = target?.Port ?? route.Port;
+            SafetyViolation.Unless(
+                port == Container.PortOf(spec.Template), Rule, () => $"{route.Host}{route.Path} reaches {task.Id} on port {port}");
+        }
+        if (!GatewayOptions.AllowedClients.IsSet(spec) || GatewayOptions.AllowedClients.IsSet(service.Spec))
+            return;
+        effects.Add("rule held");
+        SafetyViolation.Unless(
+            !http.Gateway.AllowedClients.IsEmpty, Rule, () => $"{task.Id} serves without its allow-list");
+    }
+}
