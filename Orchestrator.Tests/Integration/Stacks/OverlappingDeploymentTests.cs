@@ -25,7 +25,7 @@ public sealed class OverlappingDeploymentTests
     {
         await using var cluster = _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, Clients);
         await cluster.PromoteAllAsync();
-        Directory.CreateDirectory($"{Folder}/log");
+        Directory.CreateDirectory($"{Folder}/runs");
         (await Programs.RunAsync(Deploy(client: 1, version: 0))).Succeeded();
         var gateways = Enumerable.Range(1, Clients).Select(host => cluster.Lab.At(host, 80)).ToList();
         await using var load = _load = SteadyLoad.Start(cluster.Lab.Client, gateways, RequestsASecond, "/api/version", Host);
@@ -37,7 +37,7 @@ public sealed class OverlappingDeploymentTests
         foreach (var (version, result) in _results.OrderBy(pair => pair.Key))
             await TestContext.Out.WriteLineAsync($"{version}: exit code {result.ExitCode}");
         await TestContext.Out.WriteLineAsync($"{traffic.Count} requests: {string.Join(' ', traffic.Answers)}");
-        var log = await File.ReadAllLinesAsync($"{Folder}/log/migrations");
+        var log = await File.ReadAllLinesAsync($"{Folder}/runs/migrations");
         using var all = Assert.EnterMultipleScope();
         Assert.That(traffic.Failures, Is.Empty);
         Assert.That(traffic.Answers.Keys, Is.All.Match(@"^v\d+$"));
@@ -76,7 +76,7 @@ public sealed class OverlappingDeploymentTests
     {
         using (var client = Process.Start(Deploy(client: 1, version, site: "last"))!)
         {
-            await Eventually.True("the migration", () => File.ReadAllLines($"{Folder}/log/migrations").Contains($"begin {version}"));
+            await Eventually.True("the migration", () => File.ReadAllLines($"{Folder}/runs/migrations").Contains($"begin {version}"));
             client.Kill();
         }
         var name = GroupReadings.Leader(await _cluster.Api.ReadAsync("/nodes"));
@@ -105,7 +105,7 @@ public sealed class OverlappingDeploymentTests
                 image: busybox:local
                 init: true
                 command: [sh, -c, "echo begin {{version}} >>/log/migrations; sleep 3; echo end {{version}} >>/log/migrations; {{migrationEnd}}"]
-                volumes: ["{{Folder}}/log:/log"]
+                volumes: ["{{Folder}}/runs:/log"]
               {{site ?? SiteOf(version)}}:
                 image: busybox:local
                 init: true

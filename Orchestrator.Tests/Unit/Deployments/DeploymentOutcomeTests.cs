@@ -1,4 +1,5 @@
 using Orchestrator.Control;
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
@@ -82,11 +83,7 @@ public sealed class DeploymentOutcomeTests
     [Test]
     public async Task A_running_migration_outlives_a_deployment_and_its_rollback([Values] bool rollsBack)
     {
-        await DeployAsync(Version(1));
-        Run(5);
-        CompleteMigration();
-        await DeployAsync(Version(2));
-        Run(10);
+        await StartSecondMigrationAsync();
         if (rollsBack)
             await _commands.SucceedAsync("stack rollback -d shop");
         Assert.That(await DeployAsync(Version(3)), Does.Contain("service update --force shop_migrate"));
@@ -99,11 +96,7 @@ public sealed class DeploymentOutcomeTests
     [Test]
     public async Task A_rollback_abandons_a_migration_that_waits_for_its_predecessor()
     {
-        await DeployAsync(Version(1));
-        Run(5);
-        CompleteMigration();
-        await DeployAsync(Version(2));
-        Run(10);
+        await StartSecondMigrationAsync();
         await DeployAsync(Version(3));
         Run(10);
         await _commands.SucceedAsync("stack rollback -d shop");
@@ -114,16 +107,123 @@ public sealed class DeploymentOutcomeTests
     [Test]
     public async Task An_automatic_rollback_gives_an_added_route_the_earlier_port()
     {
-        await DeployAsync(Site(1, "a.test=80"));
+        await DeployAsync(Site("web", "web:1", "a.test=80"));
         Run(10);
         _crashing.Add("web:2");
-        await DeployAsync(Site(2, "a.test=90,a.test/api=90"));
+        await DeployAsync(Site("web", "web:2", "a.test=90,a.test/api=90", action: "rollback"));
         Run(30);
         Assert.That(Outcomes, Is.EqualTo("Succeeded Failed"));
         Assert.That(GatewayOptions.Domains.Of(State.ServiceNamed("shop_web")!.Spec).Select(route => route.Port), Is.EqualTo([80, 80]));
+    }
 
-        static string Site(int version, string domains) => $"web: {{image: 'web:{version}', deploy: "
-            + $"{{update_config: {{failure_action: rollback}}, labels: {{swarmnet.domain: '{domains}'}}}}}}";
+    [Test]
+    public async Task A_rollback_waits_for_the_running_migration_and_says_how_to_stop_it()
+    {
+        await StartSecondMigrationAsync();
+        Assert.That(await _commands.SucceedAsync("stack rollback -d shop"), Does.Contain("service rm shop_migrate"));
+        Run(30);
+        Assert.That(Outcomes, Does.EndWith("Running"));
+        CompleteMigration();
+        Assert.That(Outcomes, Does.EndWith("Succeeded"));
+    }
+
+    [Test]
+    public async Task A_direct_update_stops_a_running_migration_only_if_it_is_forced([Values("", "--force ")] string force)
+    {
+        await StartSecondMigrationAsync();
+        await _commands.SucceedAsync($"service update -d --no-resolve-image {force}--image migrate:3 shop_migrate");
+        Run(30);
+        Assert.That(RunningImages("migrate"), Is.EqualTo([force.Length > 0 ? "migrate:3" : "migrate:2"]));
+    }
+
+    [Test]
+    public async Task A_rollback_skips_a_revision_with_the_failed_service_of_another_file()
+    {
+        _crashing.Add("a:2");
+        foreach (var services in (string[])["a: {image: 'a:1'}", "a: {image: 'a:2'}", "b: {image: 'b:1'}", "a: {image: 'a:3'}"])
+        {
+            await _commands.SucceedAsync("stack deploy -d --resolve-image never shop", $"services: {{{services}}}");
+            Run(30);
+        }
+        Assert.That((Outcomes, new StackRevisions(State, "shop").Previous), Is.EqualTo(("Succeeded Failed Succeeded Succeeded", 1)));
+    }
+
+    [Test]
+    public async Task A_repeated_rollback_that_fails_again_restores_the_working_version()
+    {
+        foreach (var version in (int[])[1, 2])
+        {
+            await DeployAsync(Site("web", $"web:{version}", "a.test=80"));
+            Run(15);
+        }
+        _crashing.Add("web:1");
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            await _commands.SucceedAsync("stack rollback -d shop");
+            Run(60);
+            Assert.That(RunningImages("web"), Is.EqualTo(["web:2"]), $"attempt {attempt}");
+        }
+    }
+
+    [Test]
+    public async Task A_service_that_replaces_another_is_watched_for_the_monitor_period()
+    {
+        await DeployAsync("old: {image: 'web:1'}");
+        Run(10);
+        await DeployAsync("new: {image: 'web:2'}");
+        Run(4);
+        _crashing.Add("web:2");
+        Run(300);
+        Assert.That((Outcomes, RunningImages("old").Length), Is.EqualTo(("Succeeded Failed", 1)));
+    }
+
+    [Test]
+    public async Task A_pruned_site_keeps_its_tasks_although_its_update_was_unfinished()
+    {
+        await DeployAsync(Site("old", "web:1", "a.test=80"));
+        Run(10);
+        _starting = ["web:2", "web:3"];
+        await DeployAsync(Site("old", "web:2", "a.test=80"));
+        await DeployAsync(Site("new", "web:3", "a.test=80"));
+        Run(30);
+        Assert.That(RunningImages("old"), Is.EqualTo(["web:1"]));
+    }
+
+    [Test]
+    public async Task A_path_that_moves_to_another_service_stays_protected_until_that_is_ready()
+    {
+        await DeployAsync(Site("web", "web:1", "a.test=80", $"{RouteOptions.Scoped.Label}: '/admin allow-ip=10.0.0.0/8'"));
+        Run(10);
+        _starting.Add("admin:1");
+        await DeployAsync($"{Site("web", "web:1", "a.test=80")}, {Site("admin", "admin:1", "a.test/admin=80")}");
+        Run(30);
+        Assert.That(ScopedOptions.LabelsAt(Served("web"), "a.test", "/admin").Keys, Has.Member(GatewayOptions.AllowedClients.Label));
+    }
+
+    [Test]
+    public async Task The_paths_of_the_running_version_outlast_a_broken_one([Values("pause", "rollback")] string action)
+    {
+        await DeployAsync(Site("web", "web:1", "a.test/app=80"));
+        Run(10);
+        _crashing.Add("web:2");
+        await DeployAsync(Site("web", "web:2", "a.test/v2=80", $"{GatewayOptions.StripPrefix.Label}: 'true'", action));
+        Run(60);
+        Assert.That(GatewayOptions.Domains.Of(Served("web")).Select(route => route.Path), Has.Member("/app"));
+        Assert.That(GatewayOptions.StripPrefix.Of(Served("web")), Is.False);
+    }
+
+    private static string Site(string name, string image, string domains, string labels = "", string action = "pause") =>
+        $"{name}: {{image: '{image}', deploy: {{update_config: {{failure_action: {action}}}, labels: {{swarmnet.domain: '{domains}', {labels}}}}}}}";
+
+    private ServiceSpec Served(string name) => ServedSpecs.Of(Plane.State, State.Service(_commands.IdOf(name))!).Spec;
+
+    private async Task StartSecondMigrationAsync()
+    {
+        await DeployAsync(Version(1));
+        Run(5);
+        CompleteMigration();
+        await DeployAsync(Version(2));
+        Run(10);
     }
 
     private static string Version(int number) => $"migrate: {{image: 'migrate:{number}'}}, web: {{image: 'web:{number}', {AfterMigration}}}";

@@ -201,6 +201,30 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
+    public void A_reset_after_a_restore_also_covers_the_target_of_a_move_that_the_backup_lacks_the_end_of()
+    {
+        var target = Current;
+        WhileStopped(() =>
+        {
+            var draft = new VolumeDraft(State, _cluster.Plane.Now);
+            target = BeginCopy(draft, "b");
+            _cluster.Plane.Apply([.. draft.Changes]);
+        });
+        _cluster.Scale(_db, 0);
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+        var later = new VolumeDraft(State, _cluster.Plane.Now);
+        VolumeSwitch.Complete(later, State.Volumes[target.Key], [Current]);
+        _cluster.Plane.Apply([.. later.Changes]);
+        StoreIdentities("b");
+        Restore(_backup);
+        _cluster.Plane.Apply(Change.Update(State.Volumes[target.Key] with { Hold = null }));
+        _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
+        _cluster.Write("data", writes => writes.Reset());
+        Connect("b");
+        Assert.That(State.Volumes.Values.Where(copy => copy.IsActive), Is.Empty);
+    }
+
+    [Test]
     public void A_reset_and_its_reversal_survive_a_restore([Values] bool isReversed)
     {
         WhileStopped(() => _cluster.Write("data", writes => writes.Reset()));

@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// A rollback of tasks keeps the service's later labels. This restores the access rules of the earlier tasks, and those
-/// options for domains, the mesh and network policies that cannot work with them. Pure.
+/// A rollback of tasks keeps the service's later labels. This restores the access rules and paths of the earlier tasks,
+/// and those options for domains, the mesh and network policies that cannot work with them. Pure.
 /// </summary>
 internal static class DomainRollback
 {
@@ -20,7 +20,10 @@ internal static class DomainRollback
         var last = state.RevisionsOf(tasks.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
         var routed = ServedSpecs.LastOf(state, tasks.ServiceId, tasks.Number);
-        var fitted = AccessRules.Restore(WithPorts(merged, routed), routed);
+        var fitted = WithPorts(merged, routed);
+        if (GatewayOptions.Domains.IsSet(fitted) && state.Service(tasks.ServiceId) is { } service)
+            fitted = EarlierPaths.WithPrefixes(EarlierPaths.WithRoutes(state, service, fitted, routed), routed);
+        fitted = AccessRules.Restore(fitted, routed);
         if (!CanBeServed(state, fitted, last))
             fitted = With(merged, last, GatewayRules.DependsOnProxy);
         if (CanBeEnforced(state, fitted))

@@ -32,13 +32,20 @@ internal static class RouteTakeovers
         var servers = served.Values.SelectMany(old => NamesOf(old.Spec), (old, name) => (name, old.Id))
             .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
         var owners = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
+        var pending = services.ToDictionary(service => service.Id, service => GatewayOptions.RoutesOf(service.Spec)
+            .Where(route => IsServedByOther(route, service.Id)).ToList());
+        var covered = (
+            from route in pending.Values.SelectMany(routes => routes)
+            let wider = Matching(route).FirstOrDefault(servers.Contains)
+            where wider is not null && wider != GatewayOptions.NameOf(route)
+            from server in servers[wider]
+            select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
         foreach (var service in services)
         {
-            var pending = GatewayOptions.RoutesOf(service.Spec).Where(route => IsServedByOther(route, service.Id))
-                .Select(GatewayOptions.NameOf).ToImmutableArray();
+            var names = pending[service.Id].Select(GatewayOptions.NameOf).ToImmutableArray();
             var former = served.TryGetValue(service.Id, out var old) ? FormerOf(old, service) : null;
-            if (!pending.SequenceEqual(service.PendingRoutes) || former is not null || service.FormerRoutes is not null)
-                yield return Change.Update(service with { PendingRoutes = pending, FormerRoutes = former });
+            if (!names.SequenceEqual(service.PendingRoutes) || former is not null || service.FormerRoutes is not null)
+                yield return Change.Update(service with { PendingRoutes = names, FormerRoutes = former });
         }
 
         // A longer path or an exact host also takes requests from a service that keeps its own route.
@@ -58,14 +65,14 @@ internal static class RouteTakeovers
             var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
             var routes = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(service.Spec), GatewayOptions.NameOf)
                 .Where(route => isPruned || owners.Contains(GatewayOptions.NameOf(route))).ToList();
-            if (routes.Count == 0)
+            if (routes.Count == 0 && !covered.Contains(service.Id))
                 return null;
             // Nodes no longer detect the port of a service whose spec does not need it.
             var port = TargetPorts.IsNeeded(service.Spec) ? 0 : InferredPortOf(before, old);
             return new FormerRoutes
             {
                 Routes = [.. routes.Select(one => one is { Port: 0, RedirectTo: "" } ? one with { Port = port } : one)],
-                Labels = OptionsOf(old.Spec),
+                Labels = OptionsOf(old.Spec), Covered = [.. covered[service.Id]], IsPruned = isPruned,
             };
         }
     }
@@ -78,7 +85,7 @@ internal static class RouteTakeovers
             return spec;
         var former = FormerRoutesOf(state, service).ToList();
         var routes = GatewayOptions.RoutesOf(spec).ExceptBy(service.PendingRoutes, GatewayOptions.NameOf).ToList();
-        if (former.Count == 0)
+        if (former.Count == 0 && !CoversPendingRoute(state, service))
             return WithRoutes(spec, routes);
         var labels = spec.Labels.RemoveRange(OptionsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
         var earlier = spec with { Labels = labels };
@@ -148,17 +155,22 @@ internal static class RouteTakeovers
                 ? owner.Id != service.Id && owner.PendingRoutes.Contains(GatewayOptions.NameOf(route))
                 : !GatewayOptions.Domains.IsSet(service.Spec));
 
+    private static bool CoversPendingRoute(StateSnapshot state, Service service) =>
+        (service.FormerRoutes?.Covered ?? []).Any(name =>
+            RouteIndex.Of(state).OwnerOf(HostOf(name), PathOf(name))?.PendingRoutes.Contains(name) == true);
+
     /// <summary>If the new owner was removed before it took over, the service gets its domains back.</summary>
     private static ImmutableArray<Change> EndOfFormerRoutes(ReconcileContext context, Service service)
     {
         var (state, former) = (context.State, service.FormerRoutes!);
         var isOwned = FormerRoutesOf(state, service)
             .ToLookup(route => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is not null);
-        if (isOwned[true].Any())
+        if (isOwned[true].Any() || CoversPendingRoute(state, service))
             return [];
         var next = service with { FormerRoutes = null };
         var restored = next with { Spec = Served(state, service) };
-        return isOwned[false].Count() == former.Routes.Length && RouteAdmission.Check(state, restored) is null
+        var isAbandoned = !former.Routes.IsEmpty && isOwned[false].Count() == former.Routes.Length;
+        return isAbandoned && RouteAdmission.Check(state, restored) is null
             ? [.. Revisions.Next(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]
             : [Change.Update(next)];
     }
@@ -176,7 +188,7 @@ internal static class RouteTakeovers
             ? GatewayOptions.All.Any(option => option.Label == label.Key)
             : GatewayRules.DependsOnProxy(label.Key)));
 
-    private static ServiceSpec WithRoutes(ServiceSpec spec, List<HttpRoute> routes)
+    public static ServiceSpec WithRoutes(ServiceSpec spec, IEnumerable<HttpRoute> routes)
     {
         var labels = spec.Labels.Remove(GatewayOptions.Domains.Label).Remove(GatewayOptions.Redirects.Label);
         foreach (var same in routes.GroupBy(route => route.RedirectTo.Length > 0))

@@ -13,7 +13,12 @@ internal static class ServedSpecs
         var spec = RouteTakeovers.Served(state, service);
         if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
             foreach (var revision in EarlierRevisions(state, service))
-                spec = AccessRules.Hold(spec, LastOf(state, service.Id, revision));
+            {
+                var earlier = LastOf(state, service.Id, revision);
+                spec = AccessRules.Hold(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
+                if (revision == service.UpdateStatus?.From && !ServesCurrentVersion(state, service))
+                    spec = EarlierPaths.WithPrefixes(spec, earlier);
+            }
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
     }
 
@@ -29,6 +34,9 @@ internal static class ServedSpecs
         return specs.FindLast(GatewayOptions.Domains.IsSet) ?? specs[^1];
     }
 
+    private static bool ServesCurrentVersion(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
+        .Any(task => task.Revision == service.TemplateRevision && task.Status.Serves);
+
     /// <summary>Requests that are held during an unfinished update may still reach the version before it.</summary>
     private static IEnumerable<ulong> EarlierRevisions(StateSnapshot state, Service service)
     {
@@ -36,8 +44,7 @@ internal static class ServedSpecs
         var revisions = tasks.Where(task => task.Status.State.HoldsResources()).Select(task => task.Revision)
             .ToHashSet();
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
-            && state.Revision(service.Id, from) is not null
-            && !tasks.Any(task => task.Revision == service.TemplateRevision && task.Status.Serves))
+            && state.Revision(service.Id, from) is not null && !ServesCurrentVersion(state, service))
             revisions.Add(from);
         if (service.FormerRoutes is null)
             revisions.Remove(service.TemplateRevision);

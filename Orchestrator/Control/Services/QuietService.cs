@@ -1,4 +1,5 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
@@ -17,7 +18,8 @@ internal static class QuietService
     public static bool Is(StateSnapshot state, Service service, int historyLimit)
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated
-            || service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true })
+            || service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true }
+            || OneShots.AwaitedBy(state, service) is not null)
             return false;
         var tasks = state.TasksOf(service.Id);
         var replicas = state.ReplicasOf(service);

@@ -226,10 +226,12 @@ internal static class Revisions
             return status;
         // What an unfinished update tried has not proven itself.
         var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
+        var repeatsRollback = template == service.TemplateRevision
+            && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
+        var keepsOrigin = begins == UpdateState.Updating ? isUnfinished : repeatsRollback;
         return status with
         {
-            From = (begins == UpdateState.Updating && isUnfinished ? service.UpdateStatus!.From : null)
-                ?? service.TemplateRevision,
+            From = (keepsOrigin ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
             Slots = CountOutdatedSlots(state, service, template),
         };
     }

@@ -11,7 +11,8 @@ namespace Orchestrator.Control.Services;
 internal static class UpdateGate
 {
     public static bool Holds(StateSnapshot state, Service service) =>
-        Awaited(state, service).Any() || ReasonToSpareOneShot(state, service) is not null;
+        Awaited(state, service).Any() || ReasonToSpareOneShot(state, service) is not null
+        || service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 
     /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)

@@ -1,3 +1,4 @@
+using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Quotas;
 using Orchestrator.Control.Safety;
@@ -156,7 +157,11 @@ internal sealed class UpdateProgress
         || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
         || IsSingleWriter(leaving)
         || (!StaysBesideCanary(leaving) && UpdateOrder.StopFirst
-            == (Policy.Order ?? (IsOutdated(leaving) ? DefaultOrder.Of(_service.Spec) : UpdateOrder.StartFirst)));
+            == (Policy.Order ?? (IsOutdated(leaving) ? OrderByDefault : UpdateOrder.StartFirst)));
+
+    /// <summary>A route that has left the spec may still need a task at all times.</summary>
+    private UpdateOrder OrderByDefault => DefaultOrder.Of(
+        _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.Served(_plan.State, _service));
 
     /// <summary>
     /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,

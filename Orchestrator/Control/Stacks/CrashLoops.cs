@@ -14,6 +14,9 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
     /// <summary>A program without a health check counts as running while it still initializes its data.</summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20);
 
+    /// <summary>The same for a declared dependency, which makes its start the likely cause of the crashes.</summary>
+    private static readonly TimeSpan DependencyWarmUp = TimeSpan.FromSeconds(90);
+
     /// <returns>null if no slot of the service has an unrecovered crash</returns>
     public RolloutStatus? Of(ServiceRollout rollout)
     {
@@ -34,7 +37,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         }
         var began = last?.Restart?.NotBefore ?? task.Meta.CreatedAt;
         var isLoop = CrashesOf(task) >= Restarts.CrashLoop && began >= since
-            && services.Where(other => other != rollout).All(other => !(StartedAt(other) > began));
+            && services.Where(other => other != rollout).All(other => !(StartedAt(other, spec) > began));
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
 
@@ -46,16 +49,19 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
 
     /// <summary>Held and crashed tasks do not count: they may be waiting for the crashing service.</summary>
     /// <returns>null if the service has started no task</returns>
-    private DateTimeOffset? StartedAt(ServiceRollout other)
+    private DateTimeOffset? StartedAt(ServiceRollout other, ServiceSpec crashing)
     {
         if (ServiceOptions.Schedule.IsSet(other.Service.Spec))
             return null;
         var isOneShot = OneShots.Includes(context.State, other.Service);
+        var isAwaited = ServiceOptions.DependsOn.Of(crashing)
+            .Contains(new(other.Service.Spec.Name, StartCondition.Started));
         return other.Tasks.Where(task => task is { IsReleased: true, NodeId: not null } && !other.IsUnproven(task))
             .Max(task => task.Status switch
             {
                 _ when task.Status.State.IsTerminal() => task.Meta.UpdatedAt,
-                { State: TaskState.Running } when !isOneShot => task.RunningSince + WarmUp,
+                { State: TaskState.Running } when !isOneShot =>
+                    task.RunningSince + (isAwaited ? DependencyWarmUp : WarmUp),
                 _ => DateTimeOffset.MaxValue,
             });
     }

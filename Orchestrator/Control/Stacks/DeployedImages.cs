@@ -15,8 +15,15 @@ internal static class DeployedImages
         var earlier = (target ?? last)?.Services.ToDictionary(one => one.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
             [.. present.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
-        var built = all.SelectMany(one => one.BuiltImages).Concat(present.BuiltImages);
-        return present with { Services = services, BuiltImages = [.. services.Select(Of).Intersect(built)] };
+        // By digest, because the managers complete an image's name.
+        var built = all.SelectMany(one => one.BuiltImages).Concat(present.BuiltImages).Select(DigestOf).ToHashSet();
+        return present with
+        {
+            Services = services,
+            BuiltImages = [.. services.Select(Of).Distinct().Where(image => built.Contains(DigestOf(image)))],
+        };
+
+        static string DigestOf(string image) => image.Split('@')[^1];
 
         string? RolledBackImageOf(RecordedService service)
         {

@@ -12,12 +12,13 @@ internal static class DeploymentProgress
         var deployment = revision.Deployment!;
         var names = deployment.Services.ToHashSet(StringComparer.Ordinal);
         var statuses = new List<(string Name, RolloutStatus Status)>();
+        var prunes = deployment.Removals.Any(removal => removal.Table == Table.Services);
         var rollouts = new List<ServiceRollout>();
         foreach (var recorded in revision.Services.Where(one => names.Contains(one.Spec.Name)))
         {
             var service = context.State.ServiceNamed(recorded.Spec.Name);
             if (service is not null && TemplateIdentity.AreSameVersion(service.Spec, recorded.Spec))
-                rollouts.Add(new(context, service, deployment.StartedAt));
+                rollouts.Add(new(context, service, deployment.StartedAt) { IsMonitored = prunes });
             else
                 statuses.Add((recorded.Spec.Name, OfOtherVersion(service)));
         }
@@ -26,6 +27,9 @@ internal static class DeploymentProgress
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
         var (name, worst) = statuses.MaxBy(one => (one.Status.Stage, one.Status.Reason.Length > 0));
+        if (worst.Stage == RolloutStage.Ready && !revision.IsExternal
+            && OneShots.EarlierMigration(context.State, revision) is { } migration)
+            return new(RolloutStage.Pending, $"waiting for {OneShots.Describe(context.State, migration)}");
         return new(
             worst.Stage, worst.Reason.Length > 0 ? $"service {name}: {worst.Reason}" : "",
             statuses.Min(one => one.Status.WakeAt));

@@ -15,6 +15,10 @@ internal static class OneShots
     public static bool Includes(StateSnapshot state, Service service) =>
         IsUnscheduledJob(service.Spec) || IsMigration(state, service);
 
+    /// <summary>A task that exits with 0 is not restarted.</summary>
+    public static bool MayEnd(ServiceSpec spec) =>
+        spec.Mode.IsJob || spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure;
+
     /// <summary>Other services wait for it, so it probably uses the stack's database.</summary>
     public static bool IsMigration(StateSnapshot state, Service service)
     {
@@ -22,8 +26,7 @@ internal static class OneShots
         if (ServiceOptions.Schedule.IsSet(spec))
             return false;
         // A rollback drops the wait for an unfinished migration, so earlier specs count for a service that ends.
-        var ends = spec.Mode.IsJob
-            || spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure;
+        var ends = MayEnd(spec);
         return spec.Labels.ContainsKey(WorkloadLabels.Hook)
             || state.Claims.StartingWith(Claim.OnAwaited(service.Namespace, spec.Name))
                 .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
@@ -50,11 +53,19 @@ internal static class OneShots
         return null;
     }
 
+    /// <summary>A migration that began before the deployment, and may still change the database.</summary>
+    public static ServiceTask? EarlierMigration(StateSnapshot state, StackRevision revision) =>
+        RunningIn(state, revision.Stack).Find(task => task.Meta.CreatedAt < revision.Deployment!.StartedAt
+            && IsMigration(state, state.Service(task.ServiceId)!));
+
     public static string Describe(StateSnapshot state, ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        return $"{spec.Name}, which is still running. To stop that run, and start a new one: swarmnet service update "
-            + $"--force {spec.Name}{Namespaces.Flag(spec.Namespace)}";
+        // Without a newer version, a forced update would run the same one again.
+        var advice = state.Service(task.ServiceId)?.TemplateRevision == task.Revision
+            ? "To stop that run: swarmnet service rm"
+            : "To stop that run, and start the new one: swarmnet service update --force";
+        return $"{spec.Name}, which is still running. {advice} {spec.Name}{Namespaces.Flag(spec.Namespace)}";
     }
 
     /// <summary>Makes the services that a deployment has changed wait for the one-shots that were running.</summary>

@@ -38,6 +38,9 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     public Service Service => service;
 
+    /// <summary>Its readiness removes something that works, so new tasks are watched as long as in an update.</summary>
+    public bool IsMonitored { get; init; }
+
     /// <summary>The wanted tasks of the current version.</summary>
     public List<ServiceTask> Tasks => field ??= Wanted.FindAll(new UpToDate(_state, service).Is);
 
@@ -66,6 +69,14 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     public bool IsUnproven(ServiceTask task) =>
         HasCrashed(task) && !(task.Status.Serves && ProvenAt(task) <= context.Now);
 
+    private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
+
+    private TimeSpan TrialTime =>
+        (IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null)
+        && service.UpdateStatus is null && Monitor > StableTime
+            ? Monitor
+            : StableTime;
+
     private string? OneShotReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
 
     /// <summary>Scheduled runs do not belong to a deployment.</summary>
@@ -89,7 +100,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             || _state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task)))
             return new(RolloutStage.Pending, OneShotReason ?? "");
         var stableAt = Tasks.Where(task => task.Status.Serves)
-            .Max(task => HasCrashed(task) ? ProvenAt(task) : task.RunningSince + StableTime);
+            .Max(task => HasCrashed(task) ? ProvenAt(task) : task.RunningSince + TrialTime);
         if (stableAt > context.Now)
             return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
         var isComplete = service.Spec.Mode.IsPerNode
@@ -109,13 +120,12 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     /// <summary>A task that restarts in place has no record of its earlier runs.</summary>
     private DateTimeOffset ProvenAt(ServiceTask task)
     {
-        var monitor = service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
         if (task.Status.Restarts > 0)
-            return task.Meta.UpdatedAt + monitor;
+            return task.Meta.UpdatedAt + Monitor;
         var longestRun = _state.TasksOf(service.Id).Values
             .Where(other => other.Place == task.Place && other.Revision == task.Revision && TaskEnds.HasFailed(other))
             .Select(other => other.Meta.UpdatedAt - other.RunningSince).Where(run => run < Defaults.StableRun).Max();
-        var margin = monitor > StableTime ? monitor : StableTime;
+        var margin = Monitor > StableTime ? Monitor : StableTime;
         return (task.RunningSince ?? task.Meta.UpdatedAt) + (longestRun ?? TimeSpan.Zero) + margin;
     }
 }

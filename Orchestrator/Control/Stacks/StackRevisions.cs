@@ -1,3 +1,4 @@
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
@@ -35,7 +36,7 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
             if (Newest is { RollbackTo: { } target } and ({ IsOpen: true } or { Deployment.WasReady: false }))
                 return target;
             var earlier = All.SkipLast(1).ToList();
-            return (earlier.FindLast(one => one.HasSucceeded) ?? earlier.FindLast(one => !one.HasFailed))?.Number;
+            return (earlier.FindLast(IsProven) ?? earlier.FindLast(one => !one.HasFailed))?.Number;
         }
     }
 
@@ -137,6 +138,7 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         ulong?[] needed =
         [
             next.SkipLast(1).LastOrDefault(one => one.HasSucceeded)?.Number,
+            next.SkipLast(1).LastOrDefault(IsProven)?.Number,
             next.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
         ];
         var expired = next.Where(one => !one.IsOpen).SkipLast(Kept)
@@ -151,6 +153,17 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         return changes.Concat(StackRetention.Delete(
             state, stack, [.. All.ExceptBy(kept.Select(one => one.Number), one => one.Number)]));
     }
+
+    /// <summary>A deployment of some files also records the services of others, which may have failed.</summary>
+    private bool IsProven(StackRevision revision) => revision.HasSucceeded
+        && (revision is not { RollbackTo: null, Deployment: { } deployment } || !revision.Services
+            .ExceptBy(deployment.Services, one => one.Spec.Name).Any(one => IsUnproven(one.Spec, revision.Number)));
+
+    /// <summary>A rollback keeps the one-shots of a failed revision, so they do not count.</summary>
+    private bool IsUnproven(ServiceSpec spec, ulong before) => !OneShots.MayEnd(spec)
+        && All.LastOrDefault(one => one.Number < before && one.Deployment?.Services.Contains(spec.Name) == true)
+            is { HasSucceeded: false } requester
+        && requester.Services.Any(one => one.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(one.Spec, spec));
 
     /// <summary>
     /// Some differences belong to the revision: objects that it has not pruned, an automatic rollback, and a job that

@@ -100,7 +100,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     {
         var rivals = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
         if (rivals.Any(row => row.Generation >= copy.Generation || Removes(row, copy))
-            || (rivals.Length == 0 && WasResetAfter(copy)))
+            || (!Array.Exists(rivals, row => row.IsActive) && WasResetAfter(copy)))
             return;
         var own = Array.Find(rivals, row => row.Key == copy.Key);
         var inherited = rivals.SelectMany(row => Replace(row, copy)).ToArray();

@@ -28,6 +28,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
             return;
         }
         var run = _containers.GetValueOrDefault(task.ContainerId)?.Starts;
+        var agent = host.Agent!;
         cluster.After(TimeOf(call, task), () =>
         {
             // The stop of a killed agent ended with the process, which the next agent has stopped and started again.
@@ -35,7 +36,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
                 return;
             try
             {
-                answer(Do(task, call), null);
+                answer(Do(agent, task, call), null);
             }
             catch (RuntimeException e)
             {
@@ -93,11 +94,12 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         _ => cluster.Random.Next(1, 50),
     });
 
-    private ContainerObservation? Do(TaskRecord task, Step.Call call)
+    /// <param name="agent">has made the call, and may have been killed since</param>
+    private ContainerObservation? Do(AgentLife agent, TaskRecord task, Step.Call call)
     {
         if (!cluster.IsHealed && cluster.Random.Next(50) == 0)
             throw new RuntimeException(RuntimeFailure.Unavailable, "the runtime does not answer");
-        if (call is Step.Start or RestartTask && host.Agent?.HasStrayPredecessor(task.Assignment) == true)
+        if (call is Step.Start or RestartTask && agent.HasStrayPredecessor(task.Assignment))
             throw new RuntimeException(RuntimeFailure.NotYet, "waiting for the previous task's container to stop");
         switch (call)
         {

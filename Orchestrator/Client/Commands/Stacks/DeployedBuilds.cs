@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Client.Specs;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
@@ -28,8 +29,9 @@ internal static class DeployedBuilds
         if (plan is { BuildableImages.Count: 0 })
             return plan;
         // An image with a name of its own may also come from a registry, or from "image push".
+        var resolves = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
         var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
-            .Where(image => image.Built || unnamed.Contains(ImageChoice.Tagged(image.Name)))
+            .Where(image => (image.Built && !resolves) || unnamed.Contains(ImageChoice.Tagged(image.Name)))
             .ToLookup(image => ImageChoice.Tagged(image.Name));
         plan ??= StackPlanner.Plan(input with { IsBuildDeployed = deployed.Contains });
         foreach (var spec in plan.Services.Select(service => service.Spec))

@@ -307,7 +307,12 @@ internal static class ServiceWrites
             var old = Lookups.Service(state, target.Name);
             if (old.Meta.Version != target.Version)
                 throw ApiException.OutOfSequence();
-            return Following(state, old, change(state, old), begins, message, manager.Time.GetUtcNow(), isDeployment);
+            var next = change(state, old);
+            var changes = Following(state, old, next, begins, message, manager.Time.GetUtcNow(), isDeployment);
+            // A deployment protects all one-shots itself, and a forced update is the way to stop one.
+            var sparesRun = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
+                && OneShots.IsMigration(state, old);
+            return sparesRun ? OneShots.Protect(state, old, [.. changes]) : changes;
         }, ct);
 }
 

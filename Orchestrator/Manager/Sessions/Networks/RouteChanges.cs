@@ -28,6 +28,10 @@ internal sealed class RouteChanges
             _services.UnionWith(RemovalOrder.Waiting(after));
         if (_services.Count > 0)
             _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
+        // It may have claimed a path that another service still serves for its older tasks.
+        if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
+            && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
+            _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
         _services.UnionWith(DomainPages.Affected(before, after));

@@ -2,6 +2,7 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
@@ -160,6 +161,10 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         }
     }
 
+    /// <summary>The first host has it, unless a path that was not bound in time follows its service's first task.</summary>
+    private bool HasProjectFolder(Host host) => host == Cluster.Hosts[0]
+        || State.Services.Values.Any(service => PathHomes.Of(State, service.Spec)?.NodeId == host.Id);
+
     private void Continue() => scenario.Later(0, _longestPause, () =>
     {
         var operation = scenario.Any(_operations);
@@ -254,8 +259,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         {
             case Operation.Drain: scenario.Nodes.DrainForSomeTime(host); break;
             case Operation.RemoveLabel: scenario.Nodes.RemoveLabelForSomeTime(host); break;
-            // The first host has the project folder.
-            case Operation.RemoveNode when host != Cluster.Hosts[0]: scenario.Nodes.Remove(host); break;
+            case Operation.RemoveNode when !HasProjectFolder(host): scenario.Nodes.Remove(host); break;
             case Operation.Rebalance: Rebalance(); break;
             case Operation.PruneImages: PruneImages(); break;
             case Operation.ChangeLoad:

@@ -28,10 +28,10 @@ internal sealed class InUseChecker(DataScenario scenario)
         foreach (var secret in StateChanges.Deleted(before.Secrets, after.Secrets))
         {
             RequireUnused($"secret {secret.Name}", spec => Names(spec.Template.Container.Secrets, secret));
-            // A service may name a pull secret that does not exist, so a deployment during the request counts as later.
+            // A service may name a pull secret that does not exist, so a change during the request counts as later.
             var decidedOn = scenario.DecidedOn(Table.Secrets, secret);
             RequireUnused($"pull secret {secret.Name}", spec => PullsWith(spec, secret)
-                && decidedOn.Revisions.Values.Any(known => PullsWith(known.Spec, secret)));
+                && NeededSpecs(decidedOn).Any(known => PullsWith(known, secret)));
             var isLogin = secret.Name.StartsWith("pull-", StringComparison.Ordinal);
             scenario.Count(isLogin ? Effect.PullSecretRemoved : Effect.SecretRemoved);
         }
@@ -87,13 +87,15 @@ internal sealed class InUseChecker(DataScenario scenario)
 
     private void RequireUnused(string subject, Func<ServiceSpec, bool> needs)
     {
-        var user = scenario.State.Services.Values.SelectMany(NeededSpecs).FirstOrDefault(needs);
+        var user = NeededSpecs(scenario.State).FirstOrDefault(needs);
         SafetyViolation.Unless(user is null, Rule, () => $"service {user!.Name} needs {subject}");
     }
 
-    private IEnumerable<ServiceSpec> NeededSpecs(Service service)
+    private static IEnumerable<ServiceSpec> NeededSpecs(StateSnapshot state) =>
+        state.Services.Values.SelectMany(service => NeededSpecs(state, service));
+
+    private static IEnumerable<ServiceSpec> NeededSpecs(StateSnapshot state, Service service)
     {
-        var state = scenario.State;
         yield return service.Spec;
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } fallback })
             yield return state.Revision(service.Id, fallback)!.Spec;

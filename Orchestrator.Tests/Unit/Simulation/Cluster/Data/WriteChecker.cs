@@ -104,8 +104,15 @@ internal sealed class WriteChecker(DataScenario scenario)
         foreach (var old in StateChanges.Deleted(before.Volumes, after.Volumes))
             if (old.IsActive && _discarded.Contains((old.Key, old.Meta.Version)))
                 Replace(before, old.Name, content: null);
+        // A user's removal covers the copies that a restored state lacks.
+        foreach (var tombstone in StateChanges.Written(before.Volumes, after.Volumes).Where(row => row.IsTombstone))
+            _undecided.Add(tombstone.Name);
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
+            // With the stale copies, a user removes the evidence that outranks a copy which is reported later.
+            if (old.IsStale && copy.Removal.Length > 0 && _replaced.Contains(copy.Name)
+                && after.Nodes.Values.Any(node => node.Description.Volumes is { IsFromBackup: true }))
+                _undecided.Add(copy.Name);
             if (old.Removal.Length > 0 && copy.IsActive)
                 _undecided.Add(copy.Name); // the node has refused the removal
             if (!old.IsActive || copy.IsActive || !_discarded.Contains((old.Key, old.Meta.Version)))

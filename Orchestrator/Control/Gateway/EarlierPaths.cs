@@ -1,0 +1,42 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>A version may change its paths together with its program, so older tasks need the earlier ones. Pure.
+/// </summary>
+internal static class EarlierPaths
+{
+    /// <summary>
+    /// Adds the routes that the current version has dropped. One that a later change has removed stays removed, as does
+    /// a host: another namespace may claim it.
+    /// </summary>
+    /// <param name="spec">derived from that of the service</param>
+    public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
+    {
+        var routes = GatewayOptions.RoutesOf(spec);
+        var known = routes.Concat(GatewayOptions.RoutesOf(state.Revision(service.Id, service.TemplateRevision)!.Spec));
+        var dropped = GatewayOptions.Domains.Of(earlier)
+            .ExceptBy(known.Select(GatewayOptions.NameOf), GatewayOptions.NameOf)
+            .Where(route => routes.Any(other => other.Host == route.Host)
+                && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null).ToList();
+        return dropped.Count == 0 ? spec : RouteTakeovers.WithRoutes(spec, routes.Concat(dropped));
+    }
+
+    /// <summary>Restores where the gateway strips a route's prefix.</summary>
+    public static ServiceSpec WithPrefixes(ServiceSpec spec, ServiceSpec earlier)
+    {
+        var option = GatewayOptions.StripPrefix;
+        var isStripping = RouteOptions.Scoped.Of(spec).ToLookup(item => item.Option == option);
+        var old = RouteOptions.Scoped.Of(earlier).Where(item => item.Option == option).ToList();
+        // Without an earlier path, the option can only be meant for a new route.
+        if (GatewayOptions.Domains.Of(earlier).All(route => route.Path.Length == 0)
+            || (option.Of(spec) == option.Of(earlier) && isStripping[true].SequenceEqual(old)))
+            return spec;
+        var labels = spec.Labels.Remove(option.Label);
+        var domains = GatewayOptions.Domains.Of(spec);
+        return ScopedOptions.WithItems(
+            spec with { Labels = option.TextIn(earlier) is { } text ? labels.Add(option.Label, text) : labels },
+            isStripping[false].Concat(old.Where(item => ScopedOptions.IsServed(item, domains))));
+    }
+}
