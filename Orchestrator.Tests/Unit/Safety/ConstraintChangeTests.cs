@@ -66,7 +66,7 @@ public sealed class ConstraintChangeTests
         _cluster.Run();
         Assert.That(_cluster.NodesOf(web), Is.EqualTo(nodes));
         Assert.That(Plane.State.TasksOf(web).Values.Where(task => task.NodeId is not null).Select(task => new TaskMapper(Plane.State).Write(task).Status),
-            Is.All.Matches<TaskStatusDto>(status => $"{status.Err} {status.Notice}".Contains("node.labels.web==yes", StringComparison.Ordinal)));
+            Is.All.Matches<TaskStatusDto>(status => $"{status!.Err} {status.Notice}".Contains("node.labels.web==yes", StringComparison.Ordinal)));
     }
 
     [Test]

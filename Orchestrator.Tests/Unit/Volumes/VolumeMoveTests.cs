@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Volumes;
-using Orchestrator.Control.Safety;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;

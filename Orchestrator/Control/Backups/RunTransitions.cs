@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 

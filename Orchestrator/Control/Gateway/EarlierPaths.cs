@@ -20,7 +20,14 @@ internal static class EarlierPaths
             .ExceptBy(known.Select(GatewayOptions.NameOf), GatewayOptions.NameOf)
             .Where(route => routes.Any(other => other.Host == route.Host)
                 && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null).ToList();
-        return dropped.Count == 0 ? spec : RouteTakeovers.WithRoutes(spec, routes.Concat(dropped));
+        return dropped.Count == 0 ? spec : RouteTakeovers.WithRoutes(spec, routes.Concat(dropped.Select(WithNewPort)));
+
+        // A route has the port of the newest tasks. The older ones get their own by the route's name.
+        HttpRoute WithNewPort(HttpRoute route) => route with
+        {
+            Port = TargetPorts.Counterpart(route, GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec))
+                ?.Port ?? route.Port,
+        };
     }
 
     /// <summary>Restores where the gateway strips a route's prefix.</summary>

@@ -1,5 +1,4 @@
 using Orchestrator.Control;
-using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 

@@ -55,9 +55,13 @@ internal static class DeployedBuilds
             return;
         if (kept.Platforms is { } platforms)
             (spec.TaskTemplate.Placement ??= new PlacementDto()).Platforms ??= platforms;
-        if (kept.Revision is { } revision && kept.Service == spec.Name)
-            run.Error.WriteLine($"Warning: service {spec.Name} returns to the image of revision {revision}, the last "
-                + $"successful one. To deploy your present source, add {StackBuild.FlagName}");
+        if (kept.Revision is not { } revision || kept.Service != spec.Name)
+            return;
+        var isOneShot = spec.Mode?.ReplicatedJob is not null
+            || spec.TaskTemplate.RestartPolicy?.Condition is "none" or "on-failure";
+        run.Error.WriteLine($"Warning: service {spec.Name} returns to the image of revision {revision}, the last "
+            + $"successful one{(isOneShot ? ", and runs on data that its newer version may have changed" : "")}. To "
+            + $"deploy your present source, add {StackBuild.FlagName}");
     }
 
     /// <param name="isOptional">without the images, the files are refused with a clearer error</param>

@@ -41,13 +41,13 @@ internal static class StackRemove
             {
                 run.Out.WriteLine($"Removing {thing.Kind} {thing.Name}");
                 await run.Out.FlushAsync(ct);
-                var failure = await TryRemoveAsync(api, thing, ct);
+                var failure = await TryRemoveAsync(api, thing);
                 // Services stop in order, which can take longer than the removal of a network waits for their tasks.
                 if (failure is not null && thing.Kind == "network" && things.Any(one => one.Kind == "service")
                     && failures.Count == 0 && !run.IsOn("--detach"))
                 {
                     await StopAsync(run, stack, ct);
-                    failure = await TryRemoveAsync(api, thing, ct);
+                    failure = await TryRemoveAsync(api, thing);
                 }
                 if (failure is not null)
                     failures.Add(failure);
@@ -112,7 +112,7 @@ internal static class StackRemove
         things.OrderBy(thing => thing.Name, NaturalOrder.Instance);
 
     /// <returns>the refusal; null if the object is gone</returns>
-    private static async Task<CliException?> TryRemoveAsync(ApiClient api, StackThing thing, CancellationToken ct)
+    private static async Task<CliException?> TryRemoveAsync(ApiClient api, StackThing thing)
     {
         try
         {

@@ -1,4 +1,3 @@
-using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;

@@ -122,7 +122,8 @@ internal static class RollbackOrder
     private static Permission RemovalOf(StackChangeDto change) =>
         new(Verb.Delete, change.Kind == StackChangeDto.BackupPolicy ? BackupEndpoints.Kind : change.Kind);
 
-    private static Task RemoveAsync(ManagerContext manager, StackChangeDto change, CancellationToken ct)
+    private static Task<IReadOnlyList<string>> RemoveAsync(
+        ManagerContext manager, StackChangeDto change, CancellationToken ct)
     {
         manager.Require(RemovalOf(change), $"the rollback removes {change.Name}");
         if (change.Kind == StackChangeDto.BackupPolicy)

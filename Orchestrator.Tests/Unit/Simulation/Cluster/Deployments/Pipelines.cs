@@ -1,8 +1,6 @@
 using Orchestrator.Contracts;
-using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Deployments;
 using Orchestrator.Manager.Api.Networks;
