@@ -225,6 +225,24 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
+    public void A_removal_of_stale_copies_spares_the_unreported_copy_that_a_service_needs()
+    {
+        _cluster.Scale(_db, 0);
+        _cluster.Write("data", writes => writes.Reset());
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+        _cluster.Update(_db, spec => Only(spec, "b"));
+        _cluster.Scale(_db, 1);
+        StoreIdentities("b");
+        var newest = Current;
+        Restore(_backup);
+        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
+        _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
+        Connect("b");
+        Assert.That(Current.Id, Is.EqualTo(newest.Id));
+    }
+
+    [Test]
     public void A_reset_and_its_reversal_survive_a_restore([Values] bool isReversed)
     {
         WhileStopped(() => _cluster.Write("data", writes => writes.Reset()));

@@ -40,7 +40,9 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             else
                 throw ApiException.Conflict($"volume {_shown} is on node {copy.Hostname}, which cannot remove volumes: "
                     + "it needs this version of swarmnet");
-        var isWholeName = node is null && !onlyStale && incomplete is null;
+        // After a cluster restore, the state may have only stale copies of a name that a service needs.
+        var isWholeName = node is null && !onlyStale && incomplete is null
+            && !needs.ServicesOf(copies[0] with { IsStale = false, IsPerNode = false, Removal = "" }).Any();
         var conditions = isWholeName ? Tombstones.Add(state, _draft, name, requestId, now) : [];
         return [.. conditions, .. _draft.Changes];
     }
