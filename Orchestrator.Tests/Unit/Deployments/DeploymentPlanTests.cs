@@ -40,6 +40,24 @@ public sealed class DeploymentPlanTests
     }
 
     [Test]
+    public async Task A_service_that_changes_between_validation_and_submission_is_compared_again()
+    {
+        await _rig.OkAsync(Deploy, Compose("web:"));
+        _rig.Intercept = (request, send) =>
+        {
+            if (request.RequestUri!.AbsolutePath.EndsWith("/deployments", StringComparison.Ordinal))
+            {
+                _rig.Intercept = null;
+                _rig.OkAsync("service scale -d shop_web=3").GetAwaiter().GetResult();
+            }
+            return send();
+        };
+        await _rig.OkAsync(Deploy, Compose("web: deploy: { replicas: 1 }"));
+        var web = _rig.Host.State.Services.Values.Single();
+        Assert.That((web.Revision, web.Spec.Mode.Replicas), Is.EqualTo((3, 1)));
+    }
+
+    [Test]
     public async Task A_service_grows_after_another_has_shrunk_and_pruning_is_last([Values] bool isOlder)
     {
         _rig.IsOlder = isOlder;

@@ -56,6 +56,11 @@ public sealed record DeploymentRequestDto
     /// <summary>Update the service even if its spec is unchanged.</summary>
     public bool Force { get; set; }
 
+    /// <summary>
+    /// The validation has skipped this update, so it has no body. The service must not have changed since the basis.
+    /// </summary>
+    public bool Unchanged { get; set; }
+
     /// <summary>The value of the route's header <c>X-Registry-Auth</c>.</summary>
     public string? RegistryAuth { get; set; }
 }

@@ -96,7 +96,7 @@ internal static class RequestPlan
         }
     }
 
-    private static List<DeploymentRequestDto> Describe(IReadOnlyList<StackRequest> requests, bool withCredentials)
+    private static List<DeploymentRequestDto> Describe(IReadOnlyList<StackRequest> requests, bool isSubmission)
     {
         var indexes = requests.Index().ToDictionary(pair => pair.Item, pair => pair.Index);
         return
@@ -106,14 +106,17 @@ internal static class RequestPlan
                 Action = request.Action,
                 Namespace = request.Run.Address.Namespace,
                 Name = request.Name,
-                Body = DeploymentClient.ToJson(request.Body),
+                Body = IsUnchanged(request) ? null : DeploymentClient.ToJson(request.Body),
+                Unchanged = IsUnchanged(request),
                 Query = request.Query,
                 Phase = request.Phase,
                 After = [.. request.After.Select(other => indexes[other])],
                 Optional = request.Tolerates is not null,
                 Force = request.IsForced,
-                RegistryAuth = withCredentials ? request.RegistryAuth : null,
+                RegistryAuth = isSubmission ? request.RegistryAuth : null,
             }),
         ];
+
+        bool IsUnchanged(StackRequest request) => isSubmission && request.Result is { Skipped: true };
     }
 }

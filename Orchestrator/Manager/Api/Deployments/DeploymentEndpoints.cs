@@ -106,6 +106,16 @@ internal sealed class DeploymentEndpoints(ApiContext context)
             .Any(revision => revision.Meta.Version > basis && !revision.IsExternal))
             throw ApiException.Conflict(
                 $"another deployment has changed stack {stack} meanwhile", ErrorCodes.DeploymentOutdated);
+        foreach (var call in calls.Where(call => call.IsUnchanged))
+        {
+            var state = scratch.Start.In(call.Namespace);
+            var service = scratch.Manager.Caller.Has(new(Verb.Plan, "service"), Namespaces.FromStored(call.Namespace))
+                ? state.ServiceNamed(call.Name)
+                : null;
+            if (service is null || !(state.Revision(service.Id, service.Revision)!.Meta.Version <= deployment.Basis))
+                throw ApiException.Conflict(
+                    $"another command has changed service {call.Name} meanwhile", ErrorCodes.DeploymentOutdated);
+        }
     }
 
     private static DeploymentPlanDto PlanOf(

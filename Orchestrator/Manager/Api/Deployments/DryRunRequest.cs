@@ -33,6 +33,9 @@ internal sealed class DryRunRequest(
 
     public bool WritesService => request.Action is DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService;
 
+    /// <inheritdoc cref="DeploymentRequestDto.Unchanged"/>
+    public bool IsUnchanged => request is { Action: DeploymentRoutes.UpdateService, Unchanged: true };
+
     /// <summary>False for the writes of a namespace itself.</summary>
     public bool IsInNamespace => PermissionCatalog.IsNamespaced(Permission);
 
@@ -65,6 +68,12 @@ internal sealed class DryRunRequest(
 
     private async Task RunAsync(ManagerContext scratch, CancellationToken ct)
     {
+        if (IsUnchanged)
+        {
+            RequirePermission(routes.Find(DeploymentRoutes.CompareService));
+            _result.Skipped = true;
+            return;
+        }
         if (request.Action == DeploymentRoutes.UpdateService)
         {
             var comparison = await CallAsync(scratch, DeploymentRoutes.CompareService, ct);
@@ -101,9 +110,7 @@ internal sealed class DryRunRequest(
     private async Task<byte[]> CallAsync(ManagerContext scratch, string action, CancellationToken ct)
     {
         var endpoint = routes.Find(action);
-        var permission = endpoint.Metadata.GetRequiredMetadata<Permission>();
-        if (!_caller.Has(permission))
-            throw ApiException.Forbidden(_caller.Lacks(permission));
+        RequirePermission(endpoint);
         var http = new DefaultHttpContext { User = _caller, RequestAborted = ct };
         http.SetEndpoint(endpoint);
         var state = scratch.For(http).State;
@@ -129,6 +136,13 @@ internal sealed class DryRunRequest(
         if (http.Response.Headers[WarningHeader.Name] is { Count: > 0 } warnings)
             _result.Warnings = [.. WarningHeader.Decode(warnings.OfType<string>())];
         return response.ToArray();
+    }
+
+    private void RequirePermission(Endpoint endpoint)
+    {
+        var permission = endpoint.Metadata.GetRequiredMetadata<Permission>();
+        if (!_caller.Has(permission))
+            throw ApiException.Forbidden(_caller.Lacks(permission));
     }
 
     private ulong VersionIn(StateSnapshot state) => request.Action switch

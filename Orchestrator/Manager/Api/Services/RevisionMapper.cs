@@ -39,7 +39,7 @@ internal static class RevisionMapper
             .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()).ToArray();
         return new ServiceChangeDto
         {
-            Changes = SpecDifferences.Between(state, old.Spec, next.Spec),
+            Changes = ReferenceEquals(old.Spec, next.Spec) ? [] : SpecDifferences.Between(state, old.Spec, next.Spec),
             Tasks = tasks.Length,
             Replaced = next.Spec.Mode.IsJob ? 0 : tasks.Count(task => !upToDate.Is(task)),
             RunsAgain = next.Job?.LastRun > old.Job?.LastRun,
