@@ -116,6 +116,18 @@ public sealed class ComposeRedeploymentTests
         Assert.That(_cluster.Service("shop_app").Spec.Template.Container.Image, Is.EqualTo(image));
     }
 
+    [Test]
+    public async Task A_built_image_is_kept_although_the_file_names_no_tag()
+    {
+        const string File = "services: {app: {build: ., image: shop/web}}";
+        var image = $"shop/web:latest@sha256:{new string('a', 64)}";
+        await _cluster.OkAsync(Deploy, File);
+        await _cluster.OkAsync($"service update -d --no-resolve-image --image {image} shop_app");
+        var revision = _cluster.State.All(StoredKinds.StackRevisions).Values.Single();
+        await _cluster.Host.ApplyAsync(Change.Update(revision with { BuiltImages = [image] }));
+        Assert.That((await _cluster.RunAsync("stack diff -c - shop", File)).Out, Does.Not.Contain("Image"));
+    }
+
     [TestCase(TaskState.Starting, 1)]
     [TestCase(TaskState.Running, 2)]
     public async Task A_rollback_skips_a_deployment_that_never_ran(TaskState state, int target)

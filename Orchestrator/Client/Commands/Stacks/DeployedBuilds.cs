@@ -2,6 +2,7 @@ using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Specs;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
@@ -31,22 +32,26 @@ internal static class DeployedBuilds
         // An image with a name of its own may also come from a registry, or from "image push".
         var resolves = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
         var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
-            .Where(image => (image.Built && !resolves) || unnamed.Contains(ImageChoice.Tagged(image.Name)))
-            .ToLookup(image => ImageChoice.Tagged(image.Name));
-        plan ??= StackPlanner.Plan(input with { IsBuildDeployed = deployed.Contains });
+            .Where(image => (image.Built && !resolves) || unnamed.Contains(KeyOf(image.Name)))
+            .ToLookup(image => KeyOf(image.Name));
+        plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => deployed.Contains(KeyOf(image)) });
         foreach (var spec in plan.Services.Select(service => service.Spec))
             foreach (var container in spec.TaskTemplate.Containers())
                 if (container.Image is { } name && plan.BuildableImages.Contains(name)
-                    && deployed[ImageChoice.Tagged(name)].MaxBy(image => image.Service == spec.Name) is { } kept)
+                    && deployed[KeyOf(name)].MaxBy(image => image.Service == spec.Name) is { } kept)
                     Keep(run, spec, container, kept);
         return plan;
 
         bool RecordAsMissing(string image)
         {
-            unnamed.Add(image);
+            unnamed.Add(KeyOf(image));
             return false;
         }
     }
+
+    /// <summary>A service's label has the name as the file spells it, perhaps without a tag.</summary>
+    private static string KeyOf(string image) =>
+        ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImageChoice.Tagged(image))[^1] : image;
 
     private static void Keep(Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto kept)
     {
