@@ -187,7 +187,11 @@ internal static class DeploymentLifecycle
         newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true }
             ? repeated.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(repeated.BuiltImages)
                 && DeploymentProgress.Of(context, repeated).Stage == RolloutStage.Ready
-            : Canonical.Same(newest, repeated);
+            : Canonical.Same(newest with { Services = [] }, repeated with { Services = [] })
+                && newest.Services.Select(WithoutSpec).SequenceEqual(repeated.Services.Select(WithoutSpec));
+
+    private static (ulong, string, string?) WithoutSpec(RecordedService service) =>
+        (service.Revision, service.RegistryAuth, service.RolledBackImage);
 
     /// <summary>The closed revisions, and one for the present state if they lack it.</summary>
     private static List<StackRevision> WithPresentState(ReconcileContext context, StackRevisions history)

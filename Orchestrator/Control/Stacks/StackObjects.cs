@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
@@ -9,6 +11,9 @@ namespace Orchestrator.Control.Stacks;
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class StackObjects(StateSnapshot state, string stack)
 {
+    /// <summary>A deployment compares each spec several times.</summary>
+    private static readonly ConditionalWeakTable<ServiceSpec, byte[]> Digests = [];
+
     public IEnumerable<Service> Services => state.Services.Values.Where(Owns);
 
     public IEnumerable<ServiceNameRecord> ServiceNames => state.All(StoredKinds.ServiceNames).Values.Where(Owns);
@@ -37,12 +42,12 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
     }
 
     /// <summary>Ignores forced restarts, and the restrictions that come from a spec's author.</summary>
-    public static bool AreSame(ServiceSpec one, ServiceSpec other) => ReferenceEquals(one, other) || Canonical.Same(
-        one,
-        other with
-        {
-            Restrictions = one.Restrictions, Template = other.Template with { ForceUpdate = one.Template.ForceUpdate },
-        });
+    public static bool AreSame(ServiceSpec one, ServiceSpec other) =>
+        ReferenceEquals(one, other) || DigestOf(one).AsSpan().SequenceEqual(DigestOf(other));
+
+    private static byte[] DigestOf(ServiceSpec spec) => Digests.GetValue(spec, static own => SHA256.HashData(
+        RecordSerializer.Serialize(
+            own with { Restrictions = default, Template = own.Template with { ForceUpdate = 0 } })));
 
     public bool Owns(IStoreObject value) => StackOf(value) == stack && ((INamespaced)value).Namespace == state.Scope;
 
