@@ -19,7 +19,9 @@ public sealed class HelperTests : IAsyncDisposable
 {
     private static readonly TaskId Asker = new("a1b2c3d4e5f6g7h8i9j0k1l2m");
     private static readonly IPEndPoint Names = IPEndPoint.Parse("169.254.77.53:53");
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+
+    /// <summary>Nothing is retransmitted, so a lost request times out at any limit. A busy host only delays one.</summary>
+    private static readonly TimeSpan Patience = Eventually.Patience / 2;
 
     private readonly string _directory = Directory.CreateTempSubdirectory("snhelper").FullName;
     private readonly List<HelperLauncher> _launchers = [];
@@ -110,7 +112,7 @@ public sealed class HelperTests : IAsyncDisposable
             pids.Add(HelperRecord.Load(_options.RecordFile)!.Pid);
             var (answers, calls) = (_answers, _calls);
             await Eventually.True("answers of the new one", () =>
-                asking.Append(calling).Any(task => task.IsFaulted) || (_answers > answers + 50 && _calls > calls + 5));
+                asking.Append(calling).Any(task => task.IsCompleted) || (_answers > answers + 50 && _calls > calls + 5));
         }
         await end.CancelAsync();
 
