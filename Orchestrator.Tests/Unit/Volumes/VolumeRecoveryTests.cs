@@ -51,6 +51,27 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
+    public void A_volume_that_was_created_after_the_backup_is_kept_when_its_first_task_reports_shutdown()
+    {
+        var id = _cluster.Plane.AddService("late", 1, spec => Mounting(spec, Named("late")));
+        _cluster.Plane.Settle();
+        var task = _cluster.Plane.Wanted(id).Single();
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+        _cluster.Run();
+        StoreIdentities("abc");
+        var written = State.Volumes.Values.Single(copy => copy.Name == "late");
+
+        Restore(_backup);
+        var node = task.NodeId!.Value;
+        _cluster.Plane.ChangeNode(node.Value, row => NodeChanges.Connected(row, _disks[node.Value], "", _cluster.Plane.Now, State)!);
+        var status = new TaskStatus { State = TaskState.Shutdown, Timestamp = _cluster.Plane.Now };
+        _cluster.Plane.Apply([.. StatusDecision.Decide(State, [new(node, new() { TaskId = task.Id, Status = status })], _cluster.Plane.Now)]);
+        _cluster.Run();
+
+        Assert.That(State.Volumes.Values.Where(copy => copy.Name == "late").Select(copy => copy.Id), Is.EqualTo(new[] { written.Id }));
+    }
+
+    [Test]
     public void No_task_or_container_starts_on_a_superseded_copy_while_the_newer_one_is_unreachable()
     {
         SwitchTo("b");
