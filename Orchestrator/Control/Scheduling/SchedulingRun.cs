@@ -81,7 +81,7 @@ internal sealed class SchedulingRun(
         if (tasks[these.From].OnlyNode is not null)
             return PlaceEachOnItsNode(tasks, these, group, needed);
         for (var at = these.From - these.Earlier; at < these.To; at++)
-            if (MovedFrom(tasks[at]) is { } node)
+            if (NodeOfOutgoing(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
         if (Volumes.AppliesTo(these.Request.Service, these.Request.Spec))
             return PlaceWithData(tasks, these, group, needed);
@@ -293,11 +293,17 @@ internal sealed class SchedulingRun(
         return group;
     }
 
-    /// <summary>Where the task that this one is to replace still runs, when that one moves.</summary>
-    private NodeId? MovedFrom(ServiceTask task) => task.Restart is { } restart
-        && state.Task(restart.Replaces) is { Eviction.Gentle: true } moved && moved.Status.State.HoldsResources()
-            ? moved.NodeId
-            : null;
+    /// <summary>
+    /// The node of the task that this one replaces in a move or an update. If that task counted for the spread, an
+    /// update could leave all replicas on one node.
+    /// </summary>
+    private NodeId? NodeOfOutgoing(ServiceTask task)
+    {
+        var old = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
+        if (old is null || !old.Status.State.HoldsResources())
+            return null;
+        return old.Eviction is { Gentle: true } || old.Revision != task.Revision ? old.NodeId : null;
+    }
 
     private Func<Candidate?> PlacementOf(SpecialNodes group, TaskGroup these)
     {

@@ -92,7 +92,7 @@ internal sealed class SpecialNodes
             Know(candidate).AddTasks(count);
     }
 
-    /// <summary>One of the service's tasks there moves away: it counts for limits, and not for the spread.</summary>
+    /// <summary>One of the service's tasks there is being replaced: it counts for limits, not for the spread.</summary>
     public void AddLeaving(string node)
     {
         if (_table.Find(node) is { } candidate)
