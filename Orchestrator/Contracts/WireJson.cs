@@ -43,6 +43,7 @@ namespace Orchestrator.Contracts;
 [JsonSerializable(typeof(UsageDto))]
 [JsonSerializable(typeof(FindingDto))]
 [JsonSerializable(typeof(IReadOnlyList<FindingDto>))]
+[JsonSerializable(typeof(IReadOnlyList<ProblemDto>))]
 [JsonSerializable(typeof(ServiceExplanationDto))]
 [JsonSerializable(typeof(TaskExplanationDto))]
 [JsonSerializable(typeof(NodeExplanationDto))]

@@ -35,6 +35,7 @@ public sealed partial class Agent : IDisposable
     private readonly AgentStateFile _file;
     private readonly ManagerRoster _roster;
     private readonly Fence _fence;
+    private readonly SessionStatus _status = new();
     private readonly SessionLoop _sessions;
     private readonly CertificateRenewal _renewal;
     private readonly TrustKeeper _trust;
@@ -42,6 +43,7 @@ public sealed partial class Agent : IDisposable
     private readonly GuestLoops _guests;
     private readonly VolumeAgent _volumes;
     private readonly ImageAgent _images;
+    private readonly ImageGuard _imageGuard;
     private readonly TaskMeter _meter;
     private readonly UsageSampler _usage;
     private readonly StreamServer _streams;
@@ -66,7 +68,10 @@ public sealed partial class Agent : IDisposable
             SaveNow = () => _file!.Save(),
             StatusChanged = outbox.Put,
             CallFailed = CallFailed,
-        });
+        })
+        {
+            NoClone = _status.NoClone,
+        };
         _calls.Seeds.Tasks = runners.Records;
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
@@ -76,7 +81,13 @@ public sealed partial class Agent : IDisposable
             Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.TakeMemoryPressure,
         };
         _images = new ImageAgent(context, storage, runners, _monitor.Suspect);
-        storage.Images?.Changed = _monitor.TakeImages;
+        _imageGuard = new ImageGuard(
+            context, storage.Images, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
+        storage.Images?.Changed = () =>
+        {
+            _monitor.TakeImages();
+            _imageGuard.ImagesChanged();
+        };
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
         _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
@@ -98,7 +109,7 @@ public sealed partial class Agent : IDisposable
         var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
         {
             Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence, Volumes = _volumes,
-            Streams = _streams, Usage = _usage,
+            Streams = _streams, Usage = _usage, Status = _status,
         };
         _trust = new TrustKeeper(context, _roster, Renewed, () => _renewal!.Look());
         _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
@@ -123,6 +134,9 @@ public sealed partial class Agent : IDisposable
 
     public bool HasSession => _roster.HasSession;
 
+    /// <inheritdoc cref="SessionStatus.Failure"/>
+    public SessionFailure? SessionFailure => _status.Failure;
+
     /// <inheritdoc cref="ManagerRoster.Suggest"/>
     public void SuggestManager(string manager) => _roster.Suggest(manager);
 
@@ -146,6 +160,7 @@ public sealed partial class Agent : IDisposable
             _trust.FollowAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.StoreIdentitiesAsync(stop.Token),
+            _imageGuard.RunAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
         ct.ThrowIfCancellationRequested();
@@ -159,7 +174,7 @@ public sealed partial class Agent : IDisposable
     /// <exception cref="RuntimeException">the runtime does not answer</exception>
     public async Task StopAllTasksAsync(CancellationToken ct)
     {
-        if (!_sessions.IsRemoved && _worker.LeaveRotation())
+        if (!_sessions.IsRemoved && _worker.LeaveRotation("its node is leaving the cluster"))
             await Task.Delay(TaskStepper.RotationLimit, _context.Clock, ct);
         try
         {
@@ -171,6 +186,25 @@ public sealed partial class Agent : IDisposable
             throw;
         }
         await _worker.StopAllAsync(ct);
+        await _imageGuard.ReleaseAsync(ct);
+    }
+
+    /// <summary>
+    /// If the host is shutting down, takes it and its tasks out of load balancing, and stops the tasks, which the
+    /// managers replace. Without a session nothing could replace them, so they are left to the engine.
+    /// </summary>
+    public async Task PrepareForExitAsync(CancellationToken ct)
+    {
+        if (!await _context.IsHostStopping(_context.Clock, ct))
+            return;
+        LogHostShutdown();
+        _monitor.NoteHostShutdown();
+        await _context.Network.LeaveLoadBalancersAsync(ct);
+        if (!HasSession)
+            return;
+        if (_worker.LeaveRotation(HostShutdown.Reason))
+            await Task.Delay(TaskStepper.RotationLimit, _context.Clock, ct);
+        await _worker.EndWithHostAsync(ct);
     }
 
     /// <summary>The node stays after all: the managers say again what it should run.</summary>
@@ -246,6 +280,9 @@ public sealed partial class Agent : IDisposable
         if (error.Failure == RuntimeFailure.Unavailable)
             _monitor.Suspect();
     }
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "the host is shutting down: stopping this node's tasks")]
+    private partial void LogHostShutdown();
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "the session with the managers did not close in time")]
     private partial void LogSessionStays();

@@ -48,6 +48,9 @@ public sealed record AgentContext(
     public Func<TimeProvider, CancellationToken, Task<bool>> IsHostStopping { get; init; } =
         HostShutdown.IsInProgressAsync;
 
+    /// <inheritdoc cref="OomScores.CanLower"/>
+    public bool CanLowerOomScore { get; init; } = OomScores.CanLower;
+
     internal TaskFileStore Files { get; } = new(Options.MemoryDirectory);
 
     public DateTimeOffset Now => Clock.GetUtcNow();

@@ -27,12 +27,12 @@ internal sealed class TraefikMigrationLabTests
         await RunAsync("gateway update --constraint-add node.labels.edge==true");
         await CreateSiteAsync("new", "--domain new.test=80");
         await ExpectAsync(2, "http://new.test", "new");
-        await ExpectAsync(2, $"http://any{GatewayAddress.HealthPath}", "ok");
+        await ExpectAsync(2, $"http://any{HealthEndpoint.HealthPath}", "ok");
         await ExpectAsync(1, "http://old.test", "old");
         await ExpectAsync(1, "http://new.test", "404 page not found");
         Assert.That(await RunAsync("route ls --format {{.Status}}"), Is.EqualTo("ready"));
         Assert.That(await FromTaskAsync(1, "/"), Is.EqualTo("old"), "a task on the gateway's node reaches Traefik");
-        Assert.That(await FromTaskAsync(2, GatewayAddress.HealthPath), Is.EqualTo("ok"));
+        Assert.That(await FromTaskAsync(2, HealthEndpoint.HealthPath), Is.EqualTo("ok"));
 
         await RunAsync("gateway update --http-port 8080 --https-port 8443 --constraint-rm node.labels.edge==true");
         await RunAsync("service update -d --publish-rm 80 --publish-add 80:80 traefik");

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Support.Builders.ImageArchives;
 
 namespace Orchestrator.Tests.Integration.Images;
@@ -47,7 +48,7 @@ public sealed class PushedImageLabTests
     {
         if (Lines(await RunAsync("service", "ls", "-q")) is [_, ..] services)
             await RunAsync(["service", "rm", .. services]);
-        await Eventually.Get("no containers", () => OnEachHostAsync("ps", "-aq"), found => found.Length == 0);
+        await Eventually.Get("no containers", () => OnEachHostAsync("ps", "-aq", "-f", $"label={LabelNames.TaskId}"), found => found.Length == 0);
         await Eventually.Get(
             "no pushed images", async () => await TryPruneAsync() + await RunAsync("image", "ls", "-q"),
             output => output.Length == 0);
@@ -98,11 +99,30 @@ public sealed class PushedImageLabTests
         // Docker's own client pins the pushed image too.
         (await _cluster.Manager.DockerAsync(
             "service", "create", "-d", "--name", "web", "--replicas", "0", "--constraint", "node.hostname==host2", "lost:1")).Succeeded();
-        await _cluster.Lab.DockerAsync(2, "rmi", "lost:1", PushedReference.InEngine(pushed));
+        await Eventually.Get("a pin", () => PinsAsync(2), pins => pins.Length > 0);
+        await _cluster.Lab.DockerAsync(2, "container", "prune", "-f");
+        await _cluster.Lab.DockerAsync(2, "rmi", "-f", "lost:1", PushedReference.InEngine(pushed));
         await RunAsync("service", "scale", "-d", "web=1");
         await Eventually.Get(
             "a rejected task", () => RunAsync("service", "ps", "--no-trunc", "web"),
             tasks => tasks.Contains("no other node has it: push it again", StringComparison.Ordinal));
+    }
+
+    [Test]
+    public async Task A_prune_on_the_hosts_spares_the_pushed_images_that_services_need()
+    {
+        (await _cluster.PushAsync(Legacy("kept:1", _base, Layer("version", "kept")))).Succeeded();
+        (await _cluster.PushAsync(Legacy("unused:1", Layer("version", "unused")))).Succeeded();
+        await CreateAsync("--replicas", "0", "kept:1");
+        foreach (var host in Hosts)
+        {
+            await Eventually.Get("a pin", () => PinsAsync(host), pins => pins.Length > 0);
+            await _cluster.Lab.DockerAsync(host, "image", "prune", "-af");
+            Assert.That(await TagsAsync(host), Has.None.Contains("unused"));
+        }
+        Assert.That((await _cluster.Manager.DockerAsync("ps", "-aq")).Succeeded(), Is.Empty);
+        await RunAsync("service", "scale", "-d", "web=3");
+        await WaitVersionsAsync("kept", "kept", "kept");
     }
 
     [Test]
@@ -251,6 +271,8 @@ public sealed class PushedImageLabTests
         using var reader = new StreamReader(stream);
         return announced is null ? await reader.ReadToEndAsync().WaitAsync(Eventually.Patience) : "";
     }
+
+    private Task<string> PinsAsync(int host) => _cluster.Lab.DockerAsync(host, "ps", "-aq", "-f", $"label={LabelNames.Inert}");
 
     private async Task<string> RunAsync(params string[] arguments) => (await _cluster.RunAsync(arguments)).Succeeded();
 

@@ -58,11 +58,11 @@ internal sealed class PageTests
         var host = page.GetByRole(AriaRole.Region, new() { Name = "host1" });
         await Expect(host.GetByRole(AriaRole.Link, new() { NameRegex = new Regex("^web\\.[1-3]: running") })).ToHaveCountAsync(3);
         var waits = page.GetByRole(AriaRole.Region, new() { NameRegex = new Regex("Needs attention") });
-        await Expect(waits).ToContainTextAsync("db 1 task waiting for a node");
+        await Expect(waits).ToContainTextAsync("service db has 0 of 1 replicas ready");
         await Expect(waits).ToContainTextAsync("requires node.labels.disk==ssd, the node has no value");
         await waits.GetByRole(AriaRole.Button, new() { Name = "Apply fix" }).ClickAsync();
         await Dialog(page, "Run").ClickAsync();
-        await Expect(page.GetByText("Nothing is pending or failing")).ToBeVisibleAsync();
+        await Expect(page.GetByText("No problems")).ToBeVisibleAsync();
         await Expect(host.GetByRole(AriaRole.Link, new() { NameRegex = new Regex("^db\\.1: running") })).ToBeVisibleAsync();
     }
 
@@ -86,11 +86,11 @@ internal sealed class PageTests
         service["TaskTemplate"]!["RestartPolicy"] = new JsonObject { ["Condition"] = "none" };
         await _daemon.Api.CreateAsync(service);
         var page = await OpenAsync();
-        await Expect(page.GetByText("failed 2 times")).ToBeVisibleAsync();
+        await Expect(page.GetByText("has 0 of 2 replicas ready")).ToBeVisibleAsync();
         await Expect(page.GetByLabel("Last log lines")).ToHaveTextAsync("no password");
 
         (await _daemon.SwarmnetAsync("service", "update", "-d", "--update-parallelism", "0", "--env-add", "FIXED=1", "db")).Succeeded();
-        await Expect(page.GetByText("Nothing is pending or failing")).ToBeVisibleAsync();
+        await Expect(page.GetByText("No problems")).ToBeVisibleAsync();
     }
 
     [Test]

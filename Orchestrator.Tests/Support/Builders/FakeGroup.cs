@@ -1,4 +1,5 @@
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Tests.Support.Builders;
 

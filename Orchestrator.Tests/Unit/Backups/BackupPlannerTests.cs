@@ -2,6 +2,7 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Api.Backups;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Backups;
@@ -162,7 +163,7 @@ internal sealed class BackupPlannerTests
         }
         Assert.That(Runs, Has.Length.EqualTo(BackupScheduler.KeptRuns + 1));
         Assert.That((Runs[0].Phase, Actions().Count(action => action == "overdue")), Is.EqualTo((BackupPhase.Succeeded, 1)));
-        Assert.That(BackupDiagnosis.Of(State, Now).Single().What,
+        Assert.That(BackupProblems.Of(State, Now).Single().Finding.What,
             Is.EqualTo("the backup of volume data is overdue, and failed: disk full"));
     }
 
@@ -208,7 +209,7 @@ internal sealed class BackupPlannerTests
         Apply([Change.Create(new BackupPolicy { Volume = "data", Settings = Settings, Schedule = "@daily", TimeZone = "Mars/Base" })]);
         Schedule();
         Assert.That(Actions(), Does.Contain("overdue"));
-        Assert.That(BackupDiagnosis.Of(State, Now).Single().What, Does.Contain("'Mars/Base' is unknown"));
+        Assert.That(BackupProblems.Of(State, Now).Single().Finding.What, Does.Contain("'Mars/Base' is unknown"));
     }
 
     [TestCaseSource(nameof(Seeds))]

@@ -101,5 +101,7 @@ internal sealed class FakeNodeNetwork : INodeNetwork
 
     public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => Task.FromResult(Endpoints);
 
+    public Task LeaveLoadBalancersAsync(CancellationToken ct) => Task.CompletedTask;
+
     public Task RemoveAsync(CancellationToken ct) => Task.CompletedTask;
 }

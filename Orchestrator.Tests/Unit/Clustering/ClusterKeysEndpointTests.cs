@@ -5,6 +5,7 @@ using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Support.Security;
 
 namespace Orchestrator.Tests.Unit.Clustering;
@@ -33,7 +34,7 @@ public sealed class ClusterKeysEndpointTests
         Assert.That(swarm.Body, Does.Not.Contain("PRIVATE"));
         Assert.That((string?)(await _host.GetAsync("/nodes")).Json[0]!["Description"]!["TLSInfo"]!["CertIssuerPublicKey"],
             Is.Not.EqualTo((string?)swarm.Json["TLSInfo"]!["CertIssuerPublicKey"]));
-        Assert.That(CaDiagnosis.Of(_host.State, TimeProvider.System.GetUtcNow()).Single().What, Does.Contain("waiting for manager1"));
+        Assert.That(CaDiagnosis.OfRotation(_host.State).Single().What, Does.Contain("waiting for manager1"));
 
         Assert.That((await UpdateAsync(Rotate)).Status, Is.EqualTo(200), "the same counter requests nothing");
         var second = await UpdateAsync("""{"CAConfig":{"ForceRotate":2}}""");
@@ -50,7 +51,7 @@ public sealed class ClusterKeysEndpointTests
     {
         await AsRotatableAsync();
         var now = CaRotations.ExpiryOf(_host.State.Cluster!)!.Value.AddDays(-daysLeft);
-        Assert.That(CaDiagnosis.Of(_host.State, now).SingleOrDefault()?.Severity, Is.EqualTo(severity));
+        Assert.That(CredentialProblems.OfCa(_host.State, now).SingleOrDefault()?.Finding.Severity, Is.EqualTo(severity));
 
         var loop = new CaExpiryLoop(_host.Store, _host.Proposer, new StoppedClock(now), IdSource.Secure, NullLogger.Instance);
         await loop.CheckAsync(CancellationToken.None);

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 

@@ -1,6 +1,7 @@
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Convergence;
@@ -130,7 +131,8 @@ public sealed class FailureOutputTests
     {
         await CrashAsync("", failures);
         Assert.That(
-            CrashLoopDiagnosis.Of(_host.State, _db.Meta.CreatedAt).Select(finding => (finding.Severity, finding.What)),
+            new ServiceProblems(_host.State, _db.Meta.CreatedAt).All().Select(one => (one.Finding.Severity, one.Finding.What))
+                .Where(one => one.What.Contains("crash loop", StringComparison.Ordinal)),
             Is.EqualTo(Enumerable.Repeat((Severity.Warn, "service db is in a crash loop"), findings)));
     }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Tests.Unit.Doctor;
 

@@ -1,5 +1,6 @@
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Tests.Unit.Doctor;
 

@@ -3,6 +3,7 @@ using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Executable.Doctor;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Doctor;

@@ -1,5 +1,6 @@
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Tests.Unit.Doctor;
 

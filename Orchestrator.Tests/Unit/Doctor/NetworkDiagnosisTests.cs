@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Tests.Unit.Doctor;
 
@@ -59,12 +60,10 @@ public sealed class NetworkDiagnosisTests
             Node("good", new NodeNetworking { PublicKey = "key" }));
         Assert.That(Told().Skip(1), Is.EqualTo(new[]
         {
-            (Severity.Error, "networking is unavailable on node broken: nft is missing: apt-get install nftables"),
             (Severity.Warn, "a version of swarmnet without network support runs on node old"),
             (Severity.Error, "broken, old, open cannot encrypt, and network safe must be encrypted"),
+            (Severity.Error, "networking is unavailable on node broken: nft is missing: apt-get install nftables"),
         }));
-        Assert.That(NetworkDiagnosis.Of(store.Current, new NodeId("broken")).Select(finding => finding.What), Has.None.StartsWith("networking is unavailable on node broken"),
-            "it says so itself");
     }
 
     [Test]
@@ -93,7 +92,10 @@ public sealed class NetworkDiagnosisTests
     };
 
     private (Severity, string)[] Told() =>
-        [.. NetworkDiagnosis.Of(store.Current).Select(finding => (finding.Severity, finding.What))];
+    [
+        .. NetworkDiagnosis.Of(store.Current).Concat(NodeProblems.Of(store.Current, new()).Select(one => one.Finding))
+            .Select(finding => (finding.Severity, finding.What)),
+    ];
 
     private void Start(string pool)
     {

@@ -7,10 +7,10 @@ using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Leader;
 using Orchestrator.Manager.Leader.Images;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Tests.Unit.Images;
 
@@ -76,7 +76,7 @@ public sealed class PushedImageTests
     }
 
     [Test]
-    public void An_update_does_not_stop_a_task_that_a_full_disk_cannot_replace()
+    public void On_a_full_disk_an_update_stops_a_task_only_when_its_replacement_is_prepared()
     {
         AddNode("a");
         var service = AddService("nginx:1", 1);
@@ -84,8 +84,10 @@ public sealed class PushedImageTests
         var running = _plane.Running(service).Single().Id;
         ChangeLabels("a", labels => labels.Add(LabelNames.DiskFull, "no space"));
         _plane.UpdateService(service, spec => WithImage(spec, "nginx:2"), template: true);
+        _plane.Settle();
+        Assert.That(_plane.State.Task(running)!.Desired, Is.EqualTo(TaskState.Running));
         _plane.Converge();
-        Assert.That(_plane.State.Task(running)!.Status.State, Is.EqualTo(TaskState.Running));
+        Assert.That(_plane.Running(service).Single().Id, Is.Not.EqualTo(running));
     }
 
     [Test]
@@ -112,6 +114,35 @@ public sealed class PushedImageTests
     }
 
     [Test]
+    public void A_task_restarts_on_a_full_disk_only_if_no_other_node_can_run_it([Values] bool hasOtherNode)
+    {
+        AddNode("a");
+        var service = AddService("nginx", 1);
+        _plane.Converge();
+        if (hasOtherNode)
+            AddNode("b");
+        ChangeLabels("a", labels => labels.Add(LabelNames.DiskFull, "no space"));
+        _plane.Report(_plane.Running(service).Single(), TaskState.Failed, "exit 1");
+        _plane.Converge();
+        _plane.Advance(TimeSpan.FromMinutes(1));
+        _plane.Converge();
+        Assert.That(_plane.Running(service).Single().NodeId!.Value.Value, Is.EqualTo(hasOtherNode ? "b" : "a"));
+    }
+
+    [Test]
+    public void The_last_copy_of_a_needed_image_gets_a_spare()
+    {
+        var image = "app:1@" + PushedReference.DigestOf([1]);
+        AddNode("a", Copy(image, 1));
+        AddNode("b");
+        Assert.That(ImageCatalog.Spares(_plane.State), Is.Empty);
+        AddService(image, 0);
+        Assert.That(ImageCatalog.Spares(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), image) }));
+        AddNode("c", Copy(image, 1));
+        Assert.That(ImageCatalog.Spares(_plane.State), Is.Empty);
+    }
+
+    [Test]
     public void A_node_with_a_full_disk_keeps_its_tasks_and_takes_no_new_ones_until_it_recovers()
     {
         AddNode("a");
@@ -123,7 +154,7 @@ public sealed class PushedImageTests
         _plane.Converge();
         Assert.That(_plane.Running(service).Single().Id, Is.EqualTo(running));
         Assert.That(_plane.Wanted(service).Single(task => task.NodeId is null).Status.Error, Does.Contain("disk full on 1 node"));
-        Assert.That(DiskDiagnosis.Of(_plane.State, null).Single().What, Is.EqualTo("the disk of node a is full: no space"));
+        Assert.That(NodeProblems.Of(_plane.State, new()).Single().Finding.What, Is.EqualTo("the disk of node a is full: no space"));
         ChangeLabels("a", labels => labels.Remove(LabelNames.DiskFull));
         _plane.Converge();
         Assert.That(_plane.Running(service), Has.Length.EqualTo(2));

@@ -95,7 +95,7 @@ internal sealed class MachineCommandTests
     public async Task A_running_daemon_restarts_before_it_joins_so_that_its_settings_apply()
     {
         _lab.Hosts["h1"].Digest = SimulatedMachines.Digest;
-        _lab.Hosts["h1"].MoreFacts = "has=dockerd\nhas=nft\nhas=ip\nhas=conntrack\nhas=wg\nhas=update-ca-certificates";
+        _lab.Hosts["h1"].MoreFacts = "has=dockerd\nhas=nft\nhas=ip\nhas=conntrack\nhas=wg\nhas=restic\nhas=update-ca-certificates";
         await _lab.RunAsync("machine add BINARY h1");
         Assert.That(Changes("packages", "restart", "/swarm"), Is.EqualTo(["h1 restart_service", "h1 /swarm/init"]));
     }

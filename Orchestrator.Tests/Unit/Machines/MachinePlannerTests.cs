@@ -78,7 +78,7 @@ internal sealed class MachinePlannerTests
     public void Only_missing_packages_are_installed_and_only_with_apt()
     {
         Assert.That(Add("has=apparmor").Packages, Does.Contain("docker.io").And.Contain("apparmor"));
-        Assert.That(Add(Tools).Packages, Is.EqualTo(["wireguard-tools", "ca-certificates"]));
+        Assert.That(Add(Tools).Packages, Is.EqualTo(["wireguard-tools", "restic", "ca-certificates"]));
         Assert.That(Add("has=docker-socket") is { StartsDocker: false, Packages: ["nftables", ..] });
         Assert.That(Refusal(() => WithoutApt("")), Does.Contain("first: docker.io, nftables, iproute2, conntrack"));
         Assert.That(WithoutApt(Tools).Packages, Is.Empty);

@@ -17,6 +17,8 @@ public sealed class NamespaceScopeTests
     {
         ["Certificates/DnsDomainWrites.cs"] = "resolves the secrets of settings that need a cluster-wide role",
         ["Deployments/ScratchCluster.cs"] = "copies the state for handlers, which scope it",
+        ["Doctor/DoctorEndpoints.cs"] = "needs a permission that only cluster-wide roles have",
+        ["Doctor/ProblemView.cs"] = "filters each problem by its namespace",
         ["Events/EventStream.cs"] = "filters each event by its namespace attribute",
         ["Events/WatchEndpoint.cs"] = "scopes each snapshot and filters the changed keys",
         ["Images/BuiltImages.cs"] = "checks whether other namespaces use a tag, and names none",

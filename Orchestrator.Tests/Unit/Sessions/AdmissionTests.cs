@@ -65,6 +65,39 @@ public sealed class AdmissionTests
     }
 
     [Test]
+    public async Task A_worker_with_an_expired_certificate_rejoins_as_the_same_node(CancellationToken ct)
+    {
+        using var formerKey = new KeyAndRequest();
+        var peer = new PeerIdentity(new NodeId(IdSource.Secure.Next()), NodeRole.Worker, manager.Pki.ClusterId);
+        var certificate = manager.Pki.Ca.Issue(peer, formerKey.RequestPem, ManagerUnderTest.Now.AddHours(-12), TimeSpan.FromHours(2));
+        using var expired = formerKey.Complete(certificate, manager.Pki.Ca.CertificatePem);
+        manager.Proposer.Apply(Change.Create(new Node { Id = expired.NodeId, Tls = expired.Tls }));
+        using var key = new KeyAndRequest();
+        var answer = await JoinAsync(Request(key) with { Former = Rejoining.Prove(expired, key.RequestPem, true) }, ct);
+        var joined = RecordSerializer.Deserialize<JoinResponse>(await answer.Content.ReadAsByteArrayAsync(ct));
+        Assert.That((joined.NodeId, manager.State.Nodes.Count), Is.EqualTo((expired.NodeId, 1)));
+    }
+
+    [Test]
+    public async Task A_rejoin_needs_the_key_of_a_worker_that_is_not_connected(CancellationToken ct)
+    {
+        using var node = manager.AddNode();
+        using var other = manager.AddNode();
+        await RefusedAsync(
+            request => request with { Former = Proof(other, request) with { Certificate = node.CertificatePem } },
+            HttpStatusCode.Conflict, "not a node", ct);
+        await RefusedAsync(
+            request => request with { Token = manager.Cluster.ManagerToken, Former = Proof(node, request) },
+            HttpStatusCode.Conflict, "only a worker", ct);
+        await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
+        await RefusedAsync(
+            request => request with { Former = Proof(node, request) }, HttpStatusCode.Conflict, "is connected", ct);
+
+        static FormerIdentity Proof(NodeIdentity former, JoinRequest request) =>
+            Rejoining.Prove(former, request.CertificateRequest, isRequired: true);
+    }
+
+    [Test]
     public async Task A_rotated_token_is_refused_as_such(CancellationToken ct)
     {
         var old = manager.Cluster.WorkerToken;

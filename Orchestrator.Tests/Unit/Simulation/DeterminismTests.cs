@@ -9,7 +9,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "e76a94f57299e0eb2b9520107ab44a63a1fe36ee353a7c7016240874a84d853c";
+    private const string Fingerprint = "63ed3eab58f34621f53b380423e4814d6531de954c0ed18cf1a917633a8897ff";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Contracts;
 
 /// <summary>One thing that was looked at on a host.</summary>
@@ -16,4 +18,35 @@ public sealed record FindingDto
 
     /// <summary>What to do; null when all is well.</summary>
     public string? Fix { get; set; }
+
+    /// <summary>Set for a problem of the cluster: <c>KIND/SUBJECT</c>, as in its events.</summary>
+    public string? Problem { get; set; }
+}
+
+/// <summary>Something in the cluster that needs a person.</summary>
+public sealed record ProblemDto
+{
+    /// <summary><c>KIND/SUBJECT</c>; the same for as long as the problem lasts.</summary>
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public string Kind { get; set; } = "";
+
+    /// <summary><c>critical</c> or <c>warning</c>.</summary>
+    public string Severity { get; set; } = "";
+
+    public string Summary { get; set; } = "";
+
+    public string Cause { get; set; } = "";
+
+    public string Fix { get; set; } = "";
+
+    [JsonPropertyName("ServiceID")]
+    public string? ServiceId { get; set; }
+
+    [JsonPropertyName("NodeID")]
+    public string? NodeId { get; set; }
+
+    /// <summary>The time of its <c>problem.open</c> event; absent before that.</summary>
+    public DateTimeOffset? OpenedAt { get; set; }
 }

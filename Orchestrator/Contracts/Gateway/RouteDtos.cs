@@ -22,6 +22,7 @@ public sealed record RouteDto
     public const string PortUnknown = "port unknown";
     public const string PortAmbiguous = "port ambiguous";
     public const string WrongPort = "wrong port";
+    public const string Failing = "failing";
     public const string CertificatePending = "certificate pending";
     public const string CertificateFailed = "certificate failed";
 

@@ -37,6 +37,9 @@ public sealed record ServiceExplanationDto
     /// </summary>
     public IReadOnlyList<ClosedPortsDto>? Closed { get; set; }
 
+    /// <summary>Null if it has none.</summary>
+    public IReadOnlyList<ProblemDto>? Problems { get; set; }
+
     /// <summary>Whether its domains work, and why not; null if it has none.</summary>
     public IReadOnlyList<FindingDto>? Domains { get; set; }
 
@@ -124,6 +127,9 @@ public sealed record NodeExplanationDto
     public string State { get; set; } = "";
 
     public string Availability { get; set; } = "";
+
+    /// <summary>Null if it has none.</summary>
+    public IReadOnlyList<ProblemDto>? Problems { get; set; }
 
     public int Tasks { get; set; }
 

@@ -47,6 +47,9 @@ public sealed record HookSpecDto
     public string? Payload { get; set; }
 
     public HookNatsDto? Nats { get; set; }
+
+    /// <summary>In nanoseconds: the interval at which the leader calls the URL. Such a webhook has no events.</summary>
+    public long? Heartbeat { get; set; }
 }
 
 /// <summary>Responses never contain the token, the password or the creds file.</summary>

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.Safety;
+using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
@@ -124,6 +125,31 @@ internal static class ImageCatalog
             .Distinct()
             .Where(need => PushedReference.IsPushed(need.Image) && state.Node(need.Node) is { IsReady: true } node
                 && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
+
+    /// <summary>A second copy for each pushed image that services use and that only one node has left.</summary>
+    public static IEnumerable<(NodeId Node, string Image)> Spares(StateSnapshot state)
+    {
+        var needs = FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
+            .Select(state.Service).OfType<Service>()
+            .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service.Spec, Image: image))
+            .Where(need => PushedReference.IsPushed(need.Image)).ToList();
+        if (needs.Count == 0 || state.Nodes.Count < 2)
+            yield break;
+        // A node that is down probably returns with its copy.
+        var copies = Copies(state).ToLookup(copy => copy.Name.Digest);
+        foreach (var (spec, image) in needs)
+        {
+            PushedReference.TryParse(image, out var name);
+            if (copies[name!.Digest].Of(image).DistinctBy(copy => copy.Node.Id).ToList() is not [var only]
+                || !only.Node.IsReady)
+                continue;
+            var target = state.Nodes.Values.FirstOrDefault(node => node.Id != only.Node.Id && node.TakesTasks
+                && SkipReason(node, only.Platform) is null && PlacementFit.Allows(node, spec)
+                && !node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure));
+            if (target is not null)
+                yield return (target.Id, image);
+        }
+    }
 
     public static bool NeedsCollection(Node node)
     {

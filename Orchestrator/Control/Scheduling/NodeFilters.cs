@@ -82,12 +82,8 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.NotReady(candidate),
         },
-        new("disk", FilterScope.Fixed, HasDiskSpace, (_, n) => $"disk full on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeLabels,
-            Detail = (_, candidate) => RefusalDetails.DiskFull(candidate),
-        },
-        PressureAllowance.Filter,
+        PressureAllowance.Disk,
+        PressureAllowance.Memory,
         SecurityFilters.ProcessRuntime,
         new("resources", FilterScope.Room, HasResources, (_, n) => $"insufficient resources on {Nodes(n)}")
         {
@@ -195,9 +191,6 @@ internal static class NodeFilters
     }
 
     private static bool IsReady(SpecialNodes group, Candidate candidate) => candidate.Node.IsAvailable;
-
-    private static bool HasDiskSpace(SpecialNodes group, Candidate candidate) =>
-        !candidate.Node.Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 
     private static bool RunsPushedImages(SpecialNodes group, Candidate candidate) =>
         !group.Request.Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image))

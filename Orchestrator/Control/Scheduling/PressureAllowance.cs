@@ -5,8 +5,8 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// A node under memory pressure takes only the replacements of its own tasks that no other node can run. Without that
-/// exception, a single node or the node of a database could neither restart its tasks nor update a leaking one.
+/// A node that is short of memory or disk space takes only the replacements of its own tasks that no other node can
+/// run. Without that exception, a single node or the node of a database could neither restart nor update its tasks.
 /// </summary>
 internal sealed class PressureAllowance(StateSnapshot state, CandidateTable table)
 {
@@ -16,7 +16,16 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
     /// <summary>By node id: how many tasks of the service may be there.</summary>
     private Dictionary<string, int>? _limits;
 
-    public static NodeFilter Filter { get; } = new(
+    public static NodeFilter Disk { get; } = new(
+        "disk", FilterScope.Group,
+        static (group, candidate) => !candidate.Node.IsDiskFull || group.Pressure?.Admits(group, candidate) == true,
+        static (_, count) => $"disk full on {NodeFilters.Nodes(count)}")
+    {
+        Wakes = WakeEvents.NodeLabels | WakeEvents.TaskPlaced,
+        Detail = static (_, candidate) => RefusalDetails.DiskFull(candidate),
+    };
+
+    public static NodeFilter Memory { get; } = new(
         "memory pressure", FilterScope.Group,
         static (group, candidate) =>
             MemoryPressure.Of(candidate.Node) is null || group.Pressure?.Admits(group, candidate) == true,
@@ -59,7 +68,8 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
     private bool HasAlternative(SpecialNodes group)
     {
         foreach (var candidate in table.All)
-            if (MemoryPressure.Of(candidate.Node) is null && NodeFilters.Fixed.PassAll(group, candidate)
+            if (MemoryPressure.Of(candidate.Node) is null && !candidate.Node.IsDiskFull
+                && NodeFilters.Fixed.PassAll(group, candidate)
                 && NodeFilters.Room.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate))
                 return true;
         return false;

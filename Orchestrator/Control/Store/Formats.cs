@@ -100,7 +100,8 @@ public static class Formats
 
     internal static int OfNode(Node node) => node switch
     {
-        { Status.StoredConditions: not null } => Version05,
+        { Status.StoredConditions: not null } or { CloneAddress.Length: > 0 } => Version05,
+        { Description.Networking.FailingRoutes.IsEmpty: false } => Version05,
         { Description.Volumes: { } all } when all.Volumes.Any(one => one.Identity?.Successor is not null) => Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
@@ -152,7 +153,12 @@ public static class Formats
 
     internal static int OfIdentityProvider(IdentityProvider provider) => provider.AddsOfflineScope ? Version05 : Teams;
 
-    internal static int OfHook(Hook hook) => hook.Target == HookTarget.Http ? Hooks : Plugins;
+    internal static int OfHook(Hook hook) => hook switch
+    {
+        { Heartbeat: not null } => Version05,
+        { Target: not HookTarget.Http } => Plugins,
+        _ => Hooks,
+    };
 
     internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
 
@@ -186,7 +192,7 @@ public static class Formats
     {
         { Status: { StoredDetails: not null } or { StoredTrial: not TrialHolder.None } } => Version05,
         { Status: { HasUnappliedUploads: true } or { AwaitsLongRequest: true } } => Version05,
-        { Eviction.StoredCause: not StopCause.Unknown } => Version05,
+        { Eviction.StoredCause: not StopCause.Unknown } or { Status.OutOfMemoryAt: not null } => Version05,
         { StartsAfter: not null } or { IsIsolated: true } => DataSafety,
         { Status.IsPrimary: true } or { PromotionIndex: > 0 } => DataSafety,
         { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,

@@ -164,6 +164,9 @@ internal static class StoredKinds
     public static readonly StoredKind<PrunedFile> PrunedFiles =
         new(Table.PrunedFiles, "pruned file", Formats.DataSafety);
 
+    public static readonly StoredKind<OpenProblem> Problems =
+        new(Table.Problems, ProblemEvents.Type, Formats.Version05) { Events = ProblemEvents.Rule };
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
@@ -171,6 +174,7 @@ internal static class StoredKinds
         Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
+        Problems,
     ];
 
     /// <summary>Indexed by table number.</summary>

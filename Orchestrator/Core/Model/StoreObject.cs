@@ -39,6 +39,7 @@ namespace Orchestrator.Core.Model;
 [Union(33, typeof(PluginRecord))]
 [Union(34, typeof(StackRevision))]
 [Union(35, typeof(PrunedFile))]
+[Union(36, typeof(OpenProblem))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -92,6 +93,7 @@ public enum Table
     Plugins = 33,
     StackRevisions = 34,
     PrunedFiles = 35,
+    Problems = 36,
 }
 
 /// <summary>System data of an object.</summary>

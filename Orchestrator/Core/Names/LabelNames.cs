@@ -21,6 +21,9 @@ public static class LabelNames
     public const string NodeWeight = "swarmnet.weight";
     public const string Slots = "swarmnet.slots";
 
+    /// <summary>Of a container that is never started. The value is its purpose.</summary>
+    public const string Inert = "swarmnet.inert";
+
     // In answers of the API only: among the engine's labels of a node, and the labels of a task.
     public const string DiskFull = "swarmnet.disk-full";
     public const string DiskPressure = "swarmnet.disk-pressure";
@@ -85,6 +88,13 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
-        Namespace, Service, Member, MemoryPressure,
+        Namespace, Service, Member, MemoryPressure, Inert,
     ];
+}
+
+/// <summary>The values of the label <see cref="LabelNames.Inert"/>.</summary>
+public static class InertPurposes
+{
+    public const string ImagePin = "image";
+    public const string LogSettings = "log-settings";
 }

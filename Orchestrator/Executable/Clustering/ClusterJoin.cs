@@ -15,11 +15,10 @@ internal static class ClusterJoin
     /// <summary>Tries the managers in turn; the first that answers, and knows who leads, decides.</summary>
     /// <exception cref="ApiException">why this host is not a node now</exception>
     public static async Task<NodeIdentity> RunAsync(
-        JoinCommand command, string idempotencyKey, HostContext context, CancellationToken ct)
+        JoinCommand command, JoiningHost host, HostContext context, CancellationToken ct)
     {
         if (!JoinToken.TryParse(command.JoinToken, out var token, out var problem))
             throw ApiException.Bad(problem);
-        var host = new JoiningHost(context.Options.Hostname, command.Availability, idempotencyKey);
         JoinException? last = null;
         foreach (var manager in command.RemoteAddresses)
         {

@@ -15,6 +15,7 @@ using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.NodeAgent.Clustering;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Networks.Routing;
 using Orchestrator.NodeAgent.Tasks;
@@ -41,6 +42,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly LocalEngine _host;
     private readonly Departure _departure;
+    private readonly WorkerRejoin _rejoin;
     private readonly RoleLoop _roles;
     private readonly FactsReader _facts;
     private readonly RegistryClient _registries;
@@ -64,6 +66,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _identities = new IdentityDirectory(_paths.Root, context.Seal);
         _logger = context.Logging.For("NodeMembership.LocalNode");
         _departure = new Departure(context, _logger);
+        _rejoin = new WorkerRejoin(context, _logger);
         _roles = new RoleLoop(context, _stateFile, () => _membership, _logger);
         _host = HostDescription.Read(context.Options);
         _facts = new FactsReader(context, () => new PosixDisk());
@@ -189,8 +192,31 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
         var ct = either.Token;
         using var turn = await EnterAsync(ct);
+        if (_membership is { } member)
+        {
+            await RejoinAsync(member, command, ct);
+            return;
+        }
         NodeRefusals.RequireOutside(Status);
         await JoinInTurnAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
+    }
+
+    private async Task RejoinAsync(RunningNode member, JoinCommand command, CancellationToken ct)
+    {
+        using var renewed = await _rejoin.RenewAsync(member, command, ct);
+        var state = member.State.Copy();
+        state.Managers = [.. command.RemoteAddresses];
+        _membership = null;
+        try
+        {
+            await member.DisposeAsync();
+            _identities.Save(renewed);
+            _stateFile.Save(state);
+        }
+        finally
+        {
+            await ResumeOrEndAsync();
+        }
     }
 
     /// <summary>Does nothing on a host that is a member, or that has left a cluster.</summary>
@@ -213,7 +239,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         await AllOrNothingAsync(async undo =>
         {
-            var joined = await ClusterJoin.RunAsync(command, _joinKey ??= _context.Ids.Next(), _context, ct);
+            using var former = _rejoin.LoadExpired();
+            _joinKey ??= _context.Ids.Next();
+            var host = new JoiningHost(_context.Options.Hostname, command.Availability, _joinKey)
+            {
+                Former = former,
+            };
+            var joined = await ClusterJoin.RunAsync(command, host, _context, ct);
             _joinKey = null;
             _identities.Save(joined);
             var state = new StoredNode
@@ -227,7 +259,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             };
             var identity = new LiveIdentity(joined);
             var withdrawal = new JoinRollback(identity, command.RemoteAddresses, _context, _logger);
-            undo.Add(withdrawal);
+            if (joined.NodeId != former?.NodeId)
+                undo.Add(withdrawal);
             var known = await managers(identity);
             state.Managers = [.. known];
             RunningManager? manager = null;
@@ -240,6 +273,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             }
             _stateFile.Save(state);
             Activate(state, identity, manager);
+            _rejoin.ForgetExpired();
             LogJoined(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
         });
@@ -265,7 +299,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (current.Manager is { Role.IsAlone: false } manager)
             await _departure.StepDownAsync(ContextOf(manager), manager.Role, ct);
         await _departure.StopTasksAsync(current, force, ct);
-        await ClusterJoin.SayFarewellAsync(current, _context, ct);
+        if (current.Agent.SessionFailure is not { IsClone: true })
+            await ClusterJoin.SayFarewellAsync(current, _context, ct);
+        _rejoin.KeepIfExpired(current);
         await EndAsync(current);
         LogLeft(_logger, current.State.ClusterId);
     }
@@ -434,10 +470,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var turn = await EnterAsync(ct);
         if (_membership is not { } current)
             return true;
-        if (current.NextRoleStep() == RoleStep.StopManaging)
-            Serve(null);
         var before = current.Manager;
-        var done = await _roles.StepAsync(current, ct);
+        var done = await _roles.StepAsync(current, () => Serve(null), ct);
         if (current.Manager != before)
             Serve(current.Manager);
         return done;

@@ -29,15 +29,16 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     /// <exception cref="LogException">the log cannot be used</exception>
     public async Task<RunningManager> BeginAsync(ManagerOptions options, LiveIdentity identity, CancellationToken ct)
     {
-        var client = new GroupClient(ClusterConnector.ForNode(identity, context.Time), context.Time)
-        {
-            Limit = AskLimit,
-        };
-        var member = await GroupStart.PrepareAsync(_log, client, options.Managers(), context.Ids, ct);
+        var member = await GroupStart.PrepareAsync(_log, ClientOf(identity), options.Managers(), context.Ids, ct);
         var side = await RunningManager.OpenAsync(options with { IfNew = member }, identity, context);
         LogBegun(logger, options.Addresses.AdvertisedFrom(side.EndPoint));
         return side;
     }
+
+    /// <summary>A log may be discarded only while the other managers have a quorum without it.</summary>
+    /// <exception cref="GroupException">no leader confirms that</exception>
+    public Task RequireQuorumAsync(LiveIdentity identity, IEnumerable<string> others, CancellationToken ct) =>
+        ClientOf(identity).AskAsync(others, ct);
 
     /// <summary>Removes what an earlier time as a manager has left: its member never comes back.</summary>
     public void Forget()
@@ -81,6 +82,9 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
         throw new GroupException(GroupFailure.Refused, "the address at which other managers can reach this host is "
             + "unknown: set it with --advertise-addr when the host joins, or in the daemon's settings");
     }
+
+    private GroupClient ClientOf(LiveIdentity identity) =>
+        new(ClusterConnector.ForNode(identity, context.Time), context.Time) { Limit = AskLimit };
 
     private AddressChoice? TryTowards(IPEndPoint manager, string listen, IReadOnlyList<HostAddress> host)
     {

@@ -23,6 +23,9 @@ internal sealed partial class RoleLoop(
     private readonly Signal _changed = new(context.Time);
     private readonly Chance _chance = new();
 
+    /// <summary>The manager that another host runs. Two with one identity could vote twice, or both lead.</summary>
+    private string? _clonedNode;
+
     /// <summary>The node's role may have changed.</summary>
     public void Look() => _changed.Set();
 
@@ -38,17 +41,24 @@ internal sealed partial class RoleLoop(
     }
 
     /// <returns>false when the node could not become what it should be</returns>
-    public async Task<bool> StepAsync(RunningNode node, CancellationToken ct)
+    /// <param name="stopping">called before the node's manager is stopped</param>
+    public async Task<bool> StepAsync(RunningNode node, Action stopping, CancellationToken ct)
     {
         try
         {
             switch (node.NextRoleStep())
             {
-                case RoleStep.BecomeManager:
+                case RoleStep.BecomeManager when node.State.NodeId != _clonedNode:
                     await BecomeManagerAsync(node, ct);
                     break;
                 case RoleStep.StopManaging:
+                    stopping();
                     await StopManagingAsync(node);
+                    break;
+                case RoleStep.ReplaceMember:
+                    await _duty.RequireQuorumAsync(node.Identity, node.Manager!.Role.Others, ct);
+                    stopping();
+                    await DiscardLogAsync(node);
                     break;
             }
             // A worker never locks. The log goes first, because its key would become readable.
@@ -75,6 +85,15 @@ internal sealed partial class RoleLoop(
     {
         if (!state.Manager)
             return (state, null);
+        if (await AdvertisedAddress.IsServedElsewhereAsync(state.AdvertiseAddress, identity, context.Time))
+        {
+            _clonedNode = state.NodeId;
+            LogClone(logger, state.AdvertiseAddress);
+            // The agent's refused sessions make the leader report the clone.
+            var copy = state.Copy();
+            copy.Managers = [state.AdvertiseAddress, .. state.Managers];
+            return (copy, null);
+        }
         var log = new DataPaths(context.Options.DataDirectory).Log;
         if (!RaftStorage.HoldsMember(log))
         {
@@ -141,6 +160,16 @@ internal sealed partial class RoleLoop(
         node.Become(state, manager);
     }
 
+    /// <summary>The host stays a manager, so the next step, or the next daemon, joins as a new member.</summary>
+    private async Task DiscardLogAsync(RunningNode node)
+    {
+        var manager = node.Manager!;
+        LogReplacing(logger, manager.Role.Node.Status.LostData);
+        node.Become(node.State, null);
+        await _duty.EndAsync(manager);
+        Look();
+    }
+
     private async Task StopManagingAsync(RunningNode node)
     {
         var manager = node.Manager!;
@@ -155,6 +184,13 @@ internal sealed partial class RoleLoop(
     [LoggerMessage(LogLevel.Warning,
         "cannot update this host's membership in the Raft group, retrying: {Why}")]
     private static partial void LogNotAsItShould(ILogger logger, string why);
+
+    [LoggerMessage(LogLevel.Warning, "this manager's Raft log is outdated, so it rejoins as a new member: {Why}")]
+    private static partial void LogReplacing(ILogger logger, string why);
+
+    [LoggerMessage(LogLevel.Error,
+        "this host is a clone of the manager that runs at {Address}, so it does not act as a manager")]
+    private static partial void LogClone(ILogger logger, string address);
 
     [LoggerMessage(LogLevel.Information, "this manager's address changed from {Old} to {New}")]
     private static partial void LogMoved(ILogger logger, string old, string @new);

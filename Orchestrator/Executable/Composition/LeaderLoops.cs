@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using Orchestrator.Control;
 using Orchestrator.Control.Autoscaling;
@@ -24,6 +23,7 @@ using Orchestrator.Manager.Leader.Networks;
 using Orchestrator.Manager.Leader.Traffic;
 using Orchestrator.Manager.Leader.Volumes;
 using Orchestrator.Manager.Leader.Webhooks;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Usage.History;
 using Orchestrator.NodeAgent.Networks.Routing;
@@ -125,6 +125,9 @@ internal sealed class LeaderLoops
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);
+        loops.Start("problems", new ProblemLoop(
+            _store, _proposer, new LocalManagerGroup(_node, _store), _context.Time,
+            _context.Logging.For("Problems.ProblemLoop")).RunAsync);
         loops.Start("certificates", Certificates().RunAsync);
         loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids)
         {
@@ -164,14 +167,13 @@ internal sealed class LeaderLoops
 
     private async Task TellHooksAsync(CancellationToken ct)
     {
-        using var sender = new HookSender(ManagerAddresses, _context.Time);
+        using var sender = HookSender.ForGroup(_node, _context.Time);
         var context = new HookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
-        await new HookLoop(context, _context.Logging.For("Leader.Webhooks.HookLoop")).RunAsync(ct);
+        var logger = _context.Logging.For("Leader.Webhooks.HookLoop");
+        await using var heartbeats = new LoopGroup(_context, logger);
+        heartbeats.Start("heartbeats", new HeartbeatLoop(context, logger).RunAsync);
+        await new HookLoop(context, logger).RunAsync(ct);
     }
-
-    private IEnumerable<IPAddress> ManagerAddresses() => _node.Status.Membership.Members
-        .Select(member => IPEndPoint.TryParse(member.Address, out var known) ? known.Address : null)
-        .OfType<IPAddress>();
 
     private CertificateLoop Certificates() => new(
         new CertificateContext(

@@ -8,7 +8,9 @@ using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Plugins;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Usage.History;
 using Orchestrator.Raft;
@@ -132,6 +134,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.For("Consensus.KeyRotation")).RunAsync);
         role._leading.Start("cluster keys", role.Keys.RunAsync);
         role._leading.Start("history copy", ct => role.CopyHistoryAsync(identity, ct));
+        role._leading.Start("quorum alarm", ct => role.ReportQuorumLossAsync(identity.Current.NodeId, ct));
         if (context.PluginHost is { } plugins)
             role._leading.Start("plugins", new PluginFollower(plugins, store, role.Proposer, context.Time).RunAsync);
         return role;
@@ -186,6 +189,13 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             _removed();
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
+    }
+
+    private async Task ReportQuorumLossAsync(NodeId self, CancellationToken ct)
+    {
+        using var sender = HookSender.ForGroup(Node, _context.Time);
+        var hooks = new HookContext(Store, Proposer, sender, _context.Time) { Plugins = _context.Plugins };
+        await new QuorumAlarm(hooks, Group, self).RunAsync(ct);
     }
 
     private async Task CopyHistoryAsync(LiveIdentity identity, CancellationToken ct)

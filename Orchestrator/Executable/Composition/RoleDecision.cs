@@ -5,6 +5,9 @@ internal enum RoleStep
     None,
     BecomeManager,
     StopManaging,
+
+    /// <summary>Discard the log, and then become a new member.</summary>
+    ReplaceMember,
 }
 
 /// <summary>A host's part in the managers' group follows its certificate. Pure.</summary>
@@ -14,10 +17,15 @@ internal enum RoleStep
 /// <param name="WasRemoved">its member was removed from the group, for ever</param>
 internal readonly record struct RoleDecision(NodeRole Certificate, NodeRole? Wanted, bool Manages, bool WasRemoved)
 {
+    /// <summary>Its log lacks entries that it had acknowledged, as after a restore from a snapshot.</summary>
+    public bool HasLostData { get; init; }
+
     public RoleStep Next()
     {
+        if (Manages && (WasRemoved || Certificate == NodeRole.Worker))
+            return RoleStep.StopManaging;
         if (Manages)
-            return WasRemoved || Certificate == NodeRole.Worker ? RoleStep.StopManaging : RoleStep.None;
+            return HasLostData ? RoleStep.ReplaceMember : RoleStep.None;
         // A node that is being demoted has a manager's certificate until it gets the next one.
         return Certificate == NodeRole.Manager && Wanted != NodeRole.Worker ? RoleStep.BecomeManager : RoleStep.None;
     }

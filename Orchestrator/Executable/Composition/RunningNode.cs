@@ -62,7 +62,10 @@ internal sealed class RunningNode : IAsyncDisposable
 
     /// <summary>What to do about this node's part in the managers' group.</summary>
     public RoleStep NextRoleStep() => new RoleDecision(
-        Identity.Current.Role, _agent.WantedRole, Manager is not null, Manager is { Role.WasRemoved: true }).Next();
+        Identity.Current.Role, _agent.WantedRole, Manager is not null, Manager is { Role.WasRemoved: true })
+    {
+        HasLostData = Manager is { Role.Node.Status.LostData.Length: > 0 },
+    }.Next();
 
     /// <summary>As the runtime last described itself.</summary>
     public NodeDescription Description => _agent.Description;
@@ -74,6 +77,7 @@ internal sealed class RunningNode : IAsyncDisposable
         Role = Manager is null ? LocalNodeRole.Worker : LocalNodeRole.Manager,
         NodeId = new NodeId(State.NodeId),
         ClusterId = new ClusterId(State.ClusterId),
+        IsDisconnected = _agent.SessionFailure is not null,
         Address = State.AdvertiseAddress.Length > 0 ? AddressOf(State.AdvertiseAddress) : SourceAddress ?? "",
         Managers = Manager is null
             ? [.. KnownManagers.Select(address => new RemoteManager(null, address))]

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Transport;
+using Orchestrator.Executable.Clustering;
 using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
@@ -32,6 +33,13 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         Certificate = membership?.Identity.Current.Validity is { } validity
             ? new CertificateFacts(validity.NotBefore, validity.NotAfter)
             : null,
+        Disconnection = membership?.Agent.SessionFailure is { } failure
+            ? new DisconnectionFacts(failure.Manager, failure.Error, failure.IsClone)
+            : null,
+        LostAddress = membership?.Manager is { Address: var advertised }
+            && await AdvertisedAddress.IsLostAsync(advertised, membership.Identity, context.Time, ct)
+                ? advertised
+                : "",
         Group = membership?.Manager is { } manager
             ? await GroupAsync(
                 manager.Role.Node.Status, ClusterConnector.ForNode(membership.Identity, context.Time), ct)

@@ -2,6 +2,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.EntryPoints;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Doctor;

@@ -16,6 +16,7 @@ using Orchestrator.Executable.WebUi;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Metrics;
 using Orchestrator.Manager.Leader.Containers;
+using Orchestrator.NodeAgent;
 using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.EntryPoints;
@@ -97,15 +98,32 @@ internal sealed partial class Daemon(HostContext context)
         if (exports)
             loops.Start("telemetry", token => TelemetryExport.RunAsync(context, node.Api, token));
         var systemd = SystemdNotifier.FromEnvironment(context.Time, _logger);
-        using var watchdog = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var watchdog = new CancellationTokenSource();
         var beating = systemd.RunWatchdogAsync(() => !context.Fatal.Task.IsCompleted, watchdog.Token);
         systemd.Ready($"serving {context.Options.SocketPath}");
+        if (systemd.IsSupervised)
+            loops.StartOnce("shutdown unit", token => ShutdownUnit.StartAsync(context, _logger, token));
         LogReady(_logger, HostDescription.Version, context.Options.SocketPath);
         await WaitAsync(stop);
+        if (systemd.IsSupervised && !context.Fatal.Task.IsCompleted && node.Current is { } member)
+            await PrepareForExitAsync(member.Agent);
         systemd.Stopping();
         node.Api.EndStreams();
         await watchdog.CancelAsync();
         await beating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task PrepareForExitAsync(Agent agent)
+    {
+        using var limit = new CancellationTokenSource(ShutdownUnit.Limit, context.Time);
+        try
+        {
+            await agent.PrepareForExitAsync(limit.Token);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            LogTasksLeft(_logger, e.Message);
+        }
     }
 
     /// <summary>For programs that know nothing of the cluster.</summary>
@@ -149,6 +167,9 @@ internal sealed partial class Daemon(HostContext context)
 
     [LoggerMessage(LogLevel.Information, "stopping; tasks keep running")]
     private static partial void LogStopping(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "not all tasks were stopped before the host's shutdown: {Reason}")]
+    private static partial void LogTasksLeft(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Critical, "cannot start: {Reason}")]
     private static partial void LogCannotStart(ILogger logger, string reason);

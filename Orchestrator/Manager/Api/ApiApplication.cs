@@ -13,6 +13,7 @@ using Orchestrator.Manager.Api.Certificates;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Containers;
 using Orchestrator.Manager.Api.Deployments;
+using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Events;
 using Orchestrator.Manager.Api.Gateway;
@@ -39,8 +40,8 @@ using Orchestrator.Manager.Api.Traffic;
 using Orchestrator.Manager.Api.Usage;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Api.Volumes.Paths;
-using Orchestrator.Manager.Api.Webhooks;
 using Orchestrator.Manager.Api.WebUi;
+using Orchestrator.Manager.Api.Webhooks;
 
 namespace Orchestrator.Manager.Api;
 
@@ -87,6 +88,7 @@ public static class ApiApplication
         new LogLevelEndpoint(context).Map(always);
         always.Map("/{**path}", NotFoundAsync).Requires(Verb.Read, "api");
         new SwarmEndpoints(context).Map(app);
+        new DoctorEndpoints(context).Map(app);
         new RecoveryEndpoints(context).Map(app);
         new RebalanceEndpoints(context).Map(app);
         new NodeEndpoints(context).Map(app);

@@ -90,6 +90,9 @@ public sealed record LocalNodeStatus
 
     /// <summary>Why the node does not work as it should; empty when it does.</summary>
     public string Error { get; init; } = "";
+
+    /// <summary>The last attempt to open a session with the leader has failed.</summary>
+    public bool IsDisconnected { get; init; }
 }
 
 /// <param name="Id">null until it is known</param>

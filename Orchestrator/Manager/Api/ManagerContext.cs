@@ -9,6 +9,7 @@ using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Logs;
 using Orchestrator.Manager.Api.Usage;
+using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Api;

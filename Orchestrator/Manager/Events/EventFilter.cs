@@ -25,7 +25,8 @@ internal sealed class EventFilter(FilterSet filters, bool tasks)
             || (filters.Labels("label", one.Actor.Attributes)
                 && Kinds.All(kind => filters.Any(kind, value => kind == one.Type
                     ? Names(value, one.Actor)
-                    : one.Type == Task && one.Actor.Attributes.GetValueOrDefault(kind) == value))));
+                    : one.Type is Task or ProblemEvents.Type
+                        && one.Actor.Attributes.GetValueOrDefault(kind) == value))));
 
     private static bool Names(string value, EventActorDto actor) =>
         actor.Id.StartsWith(value, StringComparison.Ordinal)

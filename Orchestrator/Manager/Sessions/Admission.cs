@@ -44,7 +44,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             var role = RoleOf(request.Token, cluster, ca);
             if (request.Hostname.Length > MaxHostnameLength)
                 throw Malformed($"the hostname has more than {MaxHostnameLength} characters");
-            var id = IdOf(request);
+            var id = FormerNodeOf(request, role, cluster, ca) ?? IdOf(request);
             // An earlier request of this host may have been committed although its response was lost.
             var earlier = context.Store.Current.Node(id);
             if (role == NodeRole.Manager && earlier is null)
@@ -122,6 +122,31 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             return;
         }
         throw Refused(StatusCodes.Status503ServiceUnavailable, $"node {id} is being modified concurrently: try again");
+    }
+
+    /// <returns>null if the host becomes a new node</returns>
+    private NodeId? FormerNodeOf(JoinRequest request, NodeRole role, Cluster cluster, CertificateAuthority ca)
+    {
+        Node? former;
+        try
+        {
+            former = Rejoining.Verify(request, cluster, ca.Certificate, context.Store.Current.Node);
+        }
+        catch (InvalidDataException e)
+        {
+            throw Malformed(e.Message);
+        }
+        var obstacle = former switch
+        {
+            null => "this host is not a node of that cluster",
+            { IsReady: true } or { CloneAddress.Length: > 0 } => $"node {former.Id} is connected",
+            _ when role != NodeRole.Worker || RoleOf(former.Id) != NodeRole.Worker =>
+                "only a worker can rejoin, with the token for workers",
+            _ => null,
+        };
+        if (obstacle is null)
+            return former!.Id;
+        return request.Former is { IsRequired: true } ? throw Refused(StatusCodes.Status409Conflict, obstacle) : null;
     }
 
     /// <summary>Retries of a join get the same id, from any leader, until that node has connected.</summary>

@@ -37,9 +37,10 @@ public sealed class Dispatcher
         _shared = new SessionsContext(
             context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
         Guests = new GuestAddresses(context, logger);
+        Clones = new CloneGuard(_shared);
         _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
         {
-            Looked = Guests.ForgetLostAsync,
+            Looked = ct => Task.WhenAll(Guests.ForgetLostAsync(ct), Clones.ForgetGoneAsync(ct)),
         };
         _dataPaths = new DataPathMonitor(context, _shared.Nodes);
         Admission = new Admission(context, _shared.Nodes, logger);
@@ -51,6 +52,8 @@ public sealed class Dispatcher
     internal Admission Admission { get; }
 
     internal GuestAddresses Guests { get; }
+
+    internal CloneGuard Clones { get; }
 
     /// <summary>Cancelled unless <see cref="RunAsync"/> runs.</summary>
     internal CancellationToken Life => _life;
@@ -93,7 +96,7 @@ public sealed class Dispatcher
     /// <returns>true when the agent was told everything, false when the streams were given up</returns>
     internal async Task<bool> ServeAsync(NodeId node, string address, DuplexStreams streams, CancellationToken ct)
     {
-        var session = _shared.Sessions.Open(node);
+        var session = _shared.Sessions.Open(node, address);
         DispatcherInstruments.Sessions.Add(1);
         try
         {

@@ -99,8 +99,12 @@ public static class DispatchingEndpoints
         await WriteAsync(context, await dispatcher.Admission.RenewAsync(peer, request, ct), ct);
     }
 
-    private static Task LeaveAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct) =>
-        dispatcher.LeaveAsync(ClusterCall.PeerOf(context).NodeId, ct);
+    private static async Task LeaveAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        var node = ClusterCall.PeerOf(context).NodeId;
+        await dispatcher.Clones.RequireOriginalAsync(node, AddressOf(context), ct);
+        await dispatcher.LeaveAsync(node, ct);
+    }
 
     private static Task WithdrawAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct) =>
         dispatcher.Admission.WithdrawAsync(ClusterCall.PeerOf(context).NodeId, ct);
@@ -130,6 +134,7 @@ public static class DispatchingEndpoints
     private static async Task SessionAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var peer = ClusterCall.PeerOf(context);
+        await dispatcher.Clones.RequireOriginalAsync(peer.NodeId, AddressOf(context), ct);
         LongBody.Allow(context);
         var streams = new DuplexStreams(context.Request.BodyReader, context.Response.Body);
         context.Response.ContentType = ClusterPaths.BodyType;

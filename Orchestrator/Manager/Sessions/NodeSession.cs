@@ -21,6 +21,9 @@ internal sealed class NodeSession(NodeId node, long since)
 
     public long Since { get; } = since;
 
+    /// <summary>The IP address that the agent connects from.</summary>
+    public string Address { get; init; } = "";
+
     public SessionNetworks Networks { get; } = new();
 
     /// <summary>Null until the agent has sent it.</summary>

@@ -45,9 +45,9 @@ internal sealed class SessionTable(TimeProvider time)
     }
 
     /// <summary>Opens the node's session; the one before it, if any, is closed.</summary>
-    public NodeSession Open(NodeId node)
+    public NodeSession Open(NodeId node, string address = "")
     {
-        var session = new NodeSession(node, time.GetTimestamp());
+        var session = new NodeSession(node, time.GetTimestamp()) { Address = address };
         _sessions.AddOrUpdate(node.Value, session, (_, old) =>
         {
             old.Close("the node has opened a newer session");

@@ -280,6 +280,7 @@ internal static class StatusDecision
         Error = Limited(status.Error),
         StoredDetails = level < Formats.Version05 ? null : Limited(status.StoredDetails),
         StoredTrial = level < Formats.Version05 || !Enum.IsDefined(status.StoredTrial) ? default : status.StoredTrial,
+        OutOfMemoryAt = level < Formats.Version05 ? null : status.OutOfMemoryAt,
         AwaitsLongRequest = level >= Formats.Version05 && status.AwaitsLongRequest,
         HasUnappliedUploads = level >= Formats.Version05 && status.HasUnappliedUploads,
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],

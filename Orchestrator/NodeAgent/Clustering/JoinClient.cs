@@ -38,6 +38,7 @@ public sealed class JoinClient(TimeProvider clock)
                 Hostname = host.Hostname,
                 Availability = host.Availability,
                 IdempotencyKey = host.IdempotencyKey,
+                Former = host.Former is { } former ? Rejoining.Prove(former, key.RequestPem, host.IsMember) : null,
             };
             using var client = Client(address, ClusterConnector.ForJoining(ca, clock));
             var answer = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), limited);
@@ -164,4 +165,11 @@ public sealed class JoinClient(TimeProvider clock)
 
 /// <summary>What a host says of itself when it joins.</summary>
 /// <param name="IdempotencyKey">see <see cref="JoinRequest.IdempotencyKey"/></param>
-public sealed record JoiningHost(string Hostname, Availability Availability, string IdempotencyKey = "");
+public sealed record JoiningHost(string Hostname, Availability Availability, string IdempotencyKey = "")
+{
+    /// <summary>The identity of the worker that this host wants to be again.</summary>
+    public NodeIdentity? Former { get; init; }
+
+    /// <inheritdoc cref="FormerIdentity.IsRequired"/>
+    public bool IsMember { get; init; }
+}

@@ -25,6 +25,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private readonly Lock _gate = new();
     private volatile VolumeRemovalResult[] _removals = [];
     private volatile string _memoryPressure = "";
+    private volatile bool _isHostStopping;
     private bool _hasAsked;
     private long? _unavailableSince;
     private NodeDescription _current = WithHost(
@@ -50,6 +51,13 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     public void TakeMemoryPressure(string reason)
     {
         _memoryPressure = reason;
+        TryReplace();
+    }
+
+    /// <summary>From now on, managers of any version assign no tasks to the node.</summary>
+    public void NoteHostShutdown()
+    {
+        _isHostStopping = true;
         TryReplace();
     }
 
@@ -85,6 +93,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         {
             var next = storage.AddTo(told ?? _current).WithMemoryPressure(_memoryPressure)
                 with { Networking = agent.Network.Description };
+            if (_isHostStopping)
+                next = next with { RuntimeError = HostShutdown.Reason };
             if (Canonical.Same(_current, next))
                 return false;
             Volatile.Write(ref _current, next);

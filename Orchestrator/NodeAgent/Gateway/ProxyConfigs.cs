@@ -25,7 +25,11 @@ internal static class ProxyConfigs
         {
             SourceAddress = OverlayAddresses.Hop4(view.Self),
             Settings = view.Proxy ?? new ProxySettings(),
-            Services = [.. services.Select(service => service with { Tasks = [.. serving[service.Id].Select(RowOf)] })],
+            Services =
+            [
+                .. services.Select(service =>
+                    service with { Tasks = [.. serving[service.Id].Select(task => RowOf(task, view))] }),
+            ],
             Callers = services.Any(service => !service.VirtualAddresses.IsEmpty) ? [.. CallersOf(view)] : [],
             Certificates = [.. view.Certificates.Values],
             Networks = NetworksOf(desired),
@@ -157,7 +161,7 @@ internal static class ProxyConfigs
         BySource = service.BySource,
     };
 
-    private static ProxyTask RowOf(RoutedTask task) => new()
+    private static ProxyTask RowOf(RoutedTask task, NetworkView view) => new()
     {
         Id = task.Id,
         Name = task.Name,
@@ -166,6 +170,7 @@ internal static class ProxyConfigs
         Targets = task.Targets,
         Revision = task.Revision,
         IsSuspended = task.IsSuspended,
+        IsRemote = task.Node != view.Self,
     };
 
     /// <summary>Also the tasks that are starting or stopping, and those of a removed service.</summary>

@@ -13,10 +13,14 @@ internal sealed partial class ProxyKeeper(
     : IDisposable
 {
     private const int MaxErrorLength = 1000;
+    private const int MaxFailingRoutes = 50;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private static readonly TimeSpan ExitLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>For a load balancer to stop sending requests.</summary>
+    private static readonly TimeSpan LoadBalancerLimit = TimeSpan.FromSeconds(45);
 
     private readonly string _directory = settings.ProxyDirectory;
     private readonly string _configFile = Path.Combine(settings.ProxyDirectory, ProxyFiles.Config);
@@ -37,6 +41,7 @@ internal sealed partial class ProxyKeeper(
     private int _pid;
     private volatile MeshDiversion _mesh = MeshDiversion.None;
     private volatile string _error = "";
+    private volatile bool _isShuttingDown;
 
     /// <summary>The same object until the router's rules must change or a waiting task may start.</summary>
     internal MeshDiversion Mesh => _mesh;
@@ -49,6 +54,35 @@ internal sealed partial class ProxyKeeper(
 
     /// <summary>The process ids of the proxies as of the last configuration; empty unless they hold requests.</summary>
     internal ImmutableArray<int> Holding { get; private set; } = [];
+
+    /// <inheritdoc cref="NodeNetworking.FailingRoutes"/>
+    internal ImmutableArray<string> FailingRoutes { get; private set; } = [];
+
+    /// <summary>The leader keeps the configuration up to date. Set it before <see cref="ApplyAsync"/>.</summary>
+    internal bool IsConnected { get; set; }
+
+    private NodeContact Contact
+    {
+        get
+        {
+            if (_isShuttingDown)
+                return NodeContact.ShuttingDown;
+            return IsConnected ? NodeContact.Connected : NodeContact.NoManager;
+        }
+    }
+
+    /// <summary>Fails the health path from now on, and waits until load balancers have noticed.</summary>
+    internal async Task LeaveLoadBalancersAsync(CancellationToken ct)
+    {
+        _isShuttingDown = true;
+        for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < LoadBalancerLimit;)
+        {
+            if (!Directory.Exists(_directory)
+                || !(await SendAsync(new ProxyRequest(), ct)).Any(report => report.AwaitsLoadBalancer))
+                return;
+            await Task.Delay(RetryPause, time, ct);
+        }
+    }
 
     /// <summary>Adopts the mesh of the proxies that outlived the previous daemon, so that its rules stay.</summary>
     internal async Task AdoptAsync(CancellationToken ct)
@@ -119,7 +153,7 @@ internal sealed partial class ProxyKeeper(
         }
         if (!ProxyConfigs.NeedsProxy(_config))
         {
-            (_mesh, _pid) = (MeshDiversion.None, 0);
+            (_mesh, _pid, FailingRoutes) = (MeshDiversion.None, 0, []);
             await _launcher.StopAsync(kills: false, ct);
             if (Directory.Exists(_directory))
                 await ConfigureAsync(ct);
@@ -131,6 +165,11 @@ internal sealed partial class ProxyKeeper(
         Directory.CreateDirectory(_directory, OwnerOnly);
         Directory.CreateDirectory(settings.Directory);
         var reports = await ConfigureAsync(ct);
+        FailingRoutes =
+        [
+            .. reports.Where(report => !report.IsDraining).SelectMany(report => report.FailingRoutes).Distinct()
+                .Order(StringComparer.Ordinal).Take(MaxFailingRoutes),
+        ];
         var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
         if (record.Pid != _pid && record.Pid != 0)
             Running(logger, record.Pid);
@@ -178,7 +217,7 @@ internal sealed partial class ProxyKeeper(
         {
             try
             {
-                if (await _control.SendAsync(pid, request, ct) is { } report)
+                if (await _control.SendAsync(pid, request with { Contact = Contact }, ct) is { } report)
                     return report;
             }
             catch (Exception e) when (e is NetworkException or InvalidDataException)

@@ -18,6 +18,8 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     private readonly string _launchFile = Path.Combine(directory, "launch");
     private readonly string _recordFile = Path.Combine(directory, "current");
 
+    private readonly ReplacedLibraries _libraries = new(time);
+
     internal bool IsWanted => File.Exists(_launchFile);
 
     private TimeSpan Now => time.GetElapsedTime(0);
@@ -65,6 +67,8 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     {
         var (stored, fingerprint) = (ProxyRecord.Load(_recordFile), launch.Fingerprint());
         var record = stored.Pid == 0 || ProxyProcesses.IsRunning(stored.Pid, directory) ? stored : stored.Exited(Now);
+        if (record.Pid != 0 && _libraries.AreUsedBy(record.Pid))
+            record = record with { Fingerprint = "" };
         if (record.Pid != 0 && record.Fingerprint == fingerprint)
             record = record.Running(Now);
         else if (record.MayStart(Now))

@@ -52,6 +52,9 @@ public interface INodeNetwork
     /// <exception cref="NetworkException">it cannot be known now</exception>
     Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct);
 
+    /// <summary>The host shuts down: completes when load balancers send it no more requests, or soon after.</summary>
+    Task LeaveLoadBalancersAsync(CancellationToken ct);
+
     /// <summary>The host leaves the cluster: nothing of the networks is left on it.</summary>
     Task RemoveAsync(CancellationToken ct);
 }

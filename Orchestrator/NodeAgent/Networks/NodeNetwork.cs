@@ -122,6 +122,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public ImmutableArray<ServiceId> TakeDemand() => _demand.Take();
 
+    public Task LeaveLoadBalancersAsync(CancellationToken ct) =>
+        _work?.Proxy.LeaveLoadBalancersAsync(ct) ?? Task.CompletedTask;
+
     public FirewallNeeds ReadFirewallNeeds()
     {
         NetworkView view;
@@ -354,6 +357,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             if (Volatile.Read(ref _routed) is not { } routed || _work?.Proxy is not { } proxy)
                 continue;
             var mesh = proxy.Mesh;
+            lock (_gate)
+                proxy.IsConnected = _sessionLostAt is null && routed.Wishes.View.Number > 0;
             await proxy.ApplyAsync(routed.Wishes, ct);
             await _demand.FollowAsync(proxy.Holding, ct);
             if (!ReferenceEquals(mesh, proxy.Mesh))
@@ -362,8 +367,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 _signal.Set();
             }
             var isNews = routed.Complete is var (number, count) && Acknowledge(number, count);
-            var error = proxy.Error;
-            if (!Describe(before => before.ProxyError == error ? before : before with { ProxyError = error }) && isNews)
+            var (error, failing) = (proxy.Error, proxy.FailingRoutes);
+            var isDescribed = Describe(before =>
+                before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
+                    ? before
+                    : before with { ProxyError = error, FailingRoutes = failing });
+            if (!isDescribed && isNews)
                 Changed();
         }
     }

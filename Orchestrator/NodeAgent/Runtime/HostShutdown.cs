@@ -6,6 +6,8 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// <summary>At a shutdown, systemd may signal tasks while the daemon is still watching them.</summary>
 internal static class HostShutdown
 {
+    public const string Reason = "the host is shutting down";
+
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
 
     public static async Task<bool> IsInProgressAsync(TimeProvider time, CancellationToken ct)

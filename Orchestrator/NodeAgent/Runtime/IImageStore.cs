@@ -45,6 +45,12 @@ public interface IImageStore
 
     Task UntagAsync(string tag, CancellationToken ct);
 
+    /// <summary>Forgets the images that others have removed.</summary>
+    Task RefreshAsync(CancellationToken ct);
+
+    /// <summary>Keeps the engine's prune from removing the pushed ones among these images, and no others.</summary>
+    Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct);
+
     /// <summary>Removes unneeded images, oldest first.</summary>
     /// <param name="shouldRemove">asked before each removal, with whether the image was pushed</param>
     Task<ImageReply> PruneAsync(

@@ -92,6 +92,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
             throw new SessionException($"the manager was leader in term {settings.Term}, but this node knows a leader "
                 + $"in term {context.Roster.Settings.Term}") { Leader = "" };
         context.Roster.Succeeded();
+        context.Status.Connected();
         Take(settings);
         if (settings.Term > 0)
             _term.TrySetResult(settings.Term);
@@ -252,6 +253,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
 internal sealed record AgentSessionContext(
     Worker Worker, StatusOutbox Outbox, EngineMonitor Monitor, ManagerRoster Roster)
 {
+    public SessionStatus Status { get; init; } = new();
+
     public required KnownNetworks Networks { get; init; }
 
     public required ManagerLease Lease { get; init; }

@@ -51,6 +51,7 @@ internal sealed class ManagerConnection : IDisposable
         var text = await RefusalText.ReadAsync(response, ct);
         return new SessionException(text, response.StatusCode == HttpStatusCode.Gone)
         {
+            IsClone = response.StatusCode == HttpStatusCode.Conflict,
             Leader = response.StatusCode == HttpStatusCode.ServiceUnavailable ? LeaderHint.In(response) : null,
         };
     }
@@ -61,6 +62,9 @@ internal sealed class ManagerConnection : IDisposable
 internal sealed class SessionException(string message, bool isRemoved = false) : Exception(message)
 {
     public bool IsRemoved { get; } = isRemoved;
+
+    /// <summary>Another host is connected with this node's identity.</summary>
+    public bool IsClone { get; init; }
 
     /// <summary>
     /// Not null when the manager is there and does not lead: <c>ip:port</c> of who does, empty when it does not know.

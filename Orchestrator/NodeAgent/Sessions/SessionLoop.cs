@@ -88,7 +88,7 @@ internal sealed partial class SessionLoop : IDisposable
     {
         if (_context.Roster.Current is not { } manager)
         {
-            LogFailure("(none)", "no manager address is known");
+            NoteFailure("(none)", "no manager address is known", null);
             return false;
         }
         using var current = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -114,7 +114,7 @@ internal sealed partial class SessionLoop : IDisposable
             ct.ThrowIfCancellationRequested();
             if (e is SessionException { Leader: { } leader })
                 _context.Roster.Deferred(leader);
-            LogFailure(manager, PeerException.In(e)?.Message ?? e.Message);
+            NoteFailure(manager, PeerException.In(e)?.Message ?? e.Message, e as SessionException);
             Failed(e);
             if (!IsEnd(e))
                 LogDefect(manager, e);
@@ -189,8 +189,9 @@ internal sealed partial class SessionLoop : IDisposable
     private static bool IsEnd(Exception e) => e is SessionException or PeerException or HttpRequestException
         or IOException or InvalidDataException or SocketException or InvariantException or FormatException;
 
-    private void LogFailure(string manager, string error)
+    private void NoteFailure(string manager, string error, SessionException? refusal)
     {
+        _context.Status.Failed(manager, error, refusal);
         if (error == _lastError)
             LogAgain(manager, error);
         else

@@ -41,6 +41,16 @@ internal sealed class StatusOutbox(TimeProvider clock)
         }
     }
 
+    /// <summary>The managers have acknowledged every status.</summary>
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_lock)
+                return _waiting.Count == 0 && _sent.Count == 0;
+        }
+    }
+
     public void Put(TaskId task, TaskStatus status)
     {
         lock (_lock)

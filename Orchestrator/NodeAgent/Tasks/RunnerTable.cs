@@ -25,6 +25,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private bool _listed;
     private volatile bool _anyShares;
 
+    /// <summary>Containers restart in place only after it, so that a clone of this host starts nothing.</summary>
+    public Task NoClone { get; init; } = Task.CompletedTask;
+
     public TaskScratch Scratch => calls.Scratch;
 
     public StoppedReads StoppedReads => LazyInitializer.EnsureInitialized(ref _stoppedReads, () => new(Records));
@@ -186,14 +189,15 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         return stopped is null ? null : $"waiting for the task of {stopped.Service} to start again";
     }
 
-    private Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
+    private async Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
     {
+        await NoClone.WaitAsync(ct);
         // Without a pause container, the task gets a new network namespace.
         foreach (var runner in _anyShares && !task.IsPod ? All() : [])
             if (runner.View is { Seen.AnyRuns: true, Task: var other } && SharesNetwork(other.Assignment, task.TaskId)
                 && (other.IsPod || !InPlaceStepper.IsDown(other)))
                 runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
-        return StoppedReads.EndAsync(task.Assignment, ct);
+        await StoppedReads.EndAsync(task.Assignment, ct);
     }
 
     private static bool SharesNetwork(Assignment task, TaskId owner) =>

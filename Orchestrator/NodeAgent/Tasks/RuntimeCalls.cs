@@ -317,6 +317,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             ? limits with { NanoCpus = cpus }
             : limits;
 
+    private long OomScoreOf(Assignment task) => OomScores.Of(
+        task.Template.Resources?.Reservations?.MemoryBytes ?? 0, node().Resources.MemoryBytes, agent.CanLowerOomScore);
+
     /// <param name="task">the view of the container</param>
     /// <param name="member">null for the main container</param>
     private RuntimeTask ToRuntime(Assignment task, PodContainer? member)
@@ -328,6 +331,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             var container = TemplateExpander.Expand(task.Template.Container, context);
             container = container with { Mounts = container.Mounts.RemoveAll(PodFeatures.IsScratch) };
             container = ContainerSetup.Apply(TaskIsolation.Apply(task, container), context, agent.Files);
+            if (container.OomScoreAdj == 0)
+                container = container with { OomScoreAdj = OomScoreOf(task) };
             if (agent.Sockets is { } sockets)
                 container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
             return new RuntimeTask(

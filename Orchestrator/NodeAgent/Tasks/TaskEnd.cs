@@ -19,6 +19,11 @@ internal static class TaskEnd
     public static TaskStatus OnRequest(ContainerObservation? container, DateTimeOffset now) =>
         Status(TaskState.Shutdown, "shutdown", container, now);
 
+    /// <param name="stopped">the status of a task that the node has stopped</param>
+    public static TaskStatus WithHost(TaskStatus stopped) =>
+        (stopped with { State = TaskState.Failed, Message = "failed" })
+            .WithError(TextOf(TaskErrorKind.HostEvent), TaskError.Of(TaskErrorKind.HostEvent));
+
     /// <summary>Nothing was wrong with it: the managers replace it as one whose node is lost.</summary>
     /// <param name="container">null when there never was one</param>
     public static TaskStatus OfFenced(TaskRecord task, ContainerObservation? container, DateTimeOffset now) =>

@@ -78,6 +78,9 @@ public sealed record TaskRecord
     /// <summary>Null unless the task has returned to the routes while it was stopping.</summary>
     [Key(22)] public LongRequests? LongRequests { get; init; }
 
+    /// <summary>The node stops the task because the host is shutting down. The managers still want it.</summary>
+    [Key(23)] public bool EndsWithHost { get; init; }
+
     public bool IsStarting => Status.CurrentState < TaskState.Running;
 
     public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;
@@ -140,13 +143,24 @@ public sealed record TaskRecord
     public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
         Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
 
+    /// <summary>Stops the task like one that the managers no longer want.</summary>
+    public TaskRecord AtHostShutdown() => Assignment.Desired >= TaskState.Shutdown || Status.State.IsTerminal()
+        ? this
+        : this with { EndsWithHost = true, Assignment = Assignment with { Desired = TaskState.Shutdown } };
+
     /// <summary>Carries over the fields that every later status has.</summary>
-    public TaskRecord WithStatus(TaskStatus next) => this with
+    public TaskRecord WithStatus(TaskStatus next) =>
+        With(EndsWithHost && next.State == TaskState.Shutdown ? TaskEnd.WithHost(next) : next);
+
+    private TaskRecord With(TaskStatus next) => this with
     {
         Status = next with
         {
             Notice = Notice,
             HasUnappliedUploads = HasUnappliedUploads,
+            OutOfMemoryAt = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true }
+                ? next.Timestamp
+                : Status.OutOfMemoryAt,
             // Without details, the managers would derive them from the text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,

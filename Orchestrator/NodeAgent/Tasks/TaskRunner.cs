@@ -52,6 +52,9 @@ internal sealed class TaskRunner(
     /// <summary>The managers have forgotten the task.</summary>
     public void Drop() => Command(view => view with { Task = view.Task with { Dropped = true } });
 
+    /// <inheritdoc cref="TaskRecord.AtHostShutdown"/>
+    public void EndWithHost() => Command(view => view with { Task = view.Task.AtHostShutdown() });
+
     /// <summary>It has to end at once, whatever the managers want.</summary>
     public void Fence(string reason) => Command(view =>
         view with { Task = view.Task with { Fenced = reason, RetryAt = null } });

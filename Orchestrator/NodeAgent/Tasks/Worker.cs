@@ -15,6 +15,10 @@ internal sealed partial class Worker : IDisposable
     private static readonly TimeSpan FirstLook = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan ShutdownPoll = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan ReceiptLimit = TimeSpan.FromSeconds(5);
+
     private readonly AgentContext _agent;
     private readonly StatusOutbox _outbox;
     private readonly RunnerTable _runners;
@@ -121,9 +125,9 @@ internal sealed partial class Worker : IDisposable
 
     /// <summary>Tells the managers that tasks here take no new connections, until <see cref="Stay"/>.</summary>
     /// <returns>false when nobody sends them any</returns>
-    public bool LeaveRotation()
+    public bool LeaveRotation(string reason)
     {
-        _outbox.ErrorOfAll = "its node is leaving the cluster";
+        _outbox.ErrorOfAll = reason;
         var serving = _runners.Records().Where(LocalPorts.MayServe).ToArray();
         foreach (var task in serving)
             _outbox.Put(task.TaskId, task.Status);
@@ -155,6 +159,24 @@ internal sealed partial class Worker : IDisposable
                 LogRemaining(task.TaskId.Value, TaskStepper.Next(task, seen, _agent.Now), task.Failures);
             throw;
         }
+    }
+
+    /// <summary>Stops every task within its grace period, and completes when the managers know of that.</summary>
+    public async Task EndWithHostAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            // Repeated, because an assignment may still arrive.
+            var running = _runners.All().Where(runner => !runner.View.Task.Status.State.IsTerminal()).ToArray();
+            if (running.Length == 0)
+                break;
+            foreach (var runner in running.Where(runner => runner.View.Task.Assignment.Desired < TaskState.Shutdown))
+                runner.EndWithHost();
+            await Task.Delay(ShutdownPoll, _agent.Clock, ct);
+        }
+        for (var start = _agent.Clock.GetTimestamp();
+            !_outbox.IsEmpty && _agent.Clock.GetElapsedTime(start) < ReceiptLimit;)
+            await Task.Delay(ShutdownPoll, _agent.Clock, ct);
     }
 
     /// <summary>The runtime answers again: everything may have changed meanwhile.</summary>

@@ -339,6 +339,11 @@ internal static class DocumentedRoutes
             Description = "`Severity` is `ok`, `warn` or `error`.",
             Response = RouteBody.Of(WireJson.Default.IReadOnlyListFindingDto),
         },
+        new("GET /swarmnet/v1/problems", "listProblems", "List the open problems of the cluster")
+        {
+            Description = "`Severity` is `critical` or `warning`. `OpenedAt` is set once the problem was announced.",
+            Response = RouteBody.Of(WireJson.Default.IReadOnlyListProblemDto),
+        },
         new("GET /swarmnet/v1/features", "getFeatures", "Get the features that an older daemon would ignore")
         {
             Response = RouteBody.Of(FeatureJson.Wire.FeaturesDto),

@@ -129,7 +129,7 @@ public sealed class OpenApiTests
         _host.Node.Facts = new HostFacts { Disk = new DiskFacts { Directory = "/data", Error = "gone" }, Engine = new EngineFacts() };
         var node = ApiHost.SampleNode("node2", "web");
         var pushed = new PushedImage("pushed:1@" + PushedReference.DigestOf([]), 0, 1, new Platform());
-        node = node with { Description = node.Description with { EngineLabels = StringMap.Empty.AddRange([pushed.ToLabel()]) } };
+        node = node with { CloneAddress = "10.0.0.9", Description = node.Description with { EngineLabels = StringMap.Empty.AddRange([pushed.ToLabel()]) } };
         await _host.ApplyAsync(
             Change.Create(node),
             Change.Create(new DomainCertificate { Host = "web", Source = CertificateSource.Internal }),

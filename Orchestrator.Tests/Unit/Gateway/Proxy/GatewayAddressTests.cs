@@ -29,10 +29,10 @@ internal sealed class GatewayAddressTests
     {
         await using var rig = await StartAsync();
         rig.Apply(Shop);
-        Assert.That(await rig.SendAsync(GatewayAddress.HealthPath), Is.EqualTo("200 ok"));
-        Assert.That(await rig.RawAsync($"OPTIONS {GatewayAddress.HealthPath} HTTP/1.0\r\n\r\n"), Does.Contain(" 200 "));
+        Assert.That(await rig.SendAsync(HealthEndpoint.HealthPath), Is.EqualTo("200 ok"));
+        Assert.That(await rig.RawAsync($"OPTIONS {HealthEndpoint.HealthPath} HTTP/1.0\r\n\r\n"), Does.Contain(" 200 "));
         rig.Apply();
-        using var response = await rig.ResponseAsync(GatewayAddress.HealthPath);
+        using var response = await rig.ResponseAsync(HealthEndpoint.HealthPath);
         Assert.That(((int)response.StatusCode, response.Headers.ConnectionClose), Is.EqualTo((503, true)));
     }
 }

@@ -48,6 +48,8 @@ internal sealed class AgentRig : IAsyncDisposable
     /// <summary>The renewed identities.</summary>
     public System.Collections.Concurrent.ConcurrentBag<NodeIdentity> Saved { get; } = [];
 
+    public bool IsHostStopping { get; set; }
+
     public int MaxStreams { get; init; } = 64;
 
     /// <summary>Given to the daemon; set before the start.</summary>
@@ -79,6 +81,7 @@ internal sealed class AgentRig : IAsyncDisposable
         {
             Loggers = NullLoggerFactory.Instance,
             Network = Network,
+            IsHostStopping = (_, _) => Task.FromResult(IsHostStopping),
         });
         _run = _agent.RunAsync(_stop.Token);
     }

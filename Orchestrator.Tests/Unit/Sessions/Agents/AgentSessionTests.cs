@@ -65,6 +65,33 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
+    public async Task Tasks_end_with_the_host_but_not_with_the_daemon(CancellationToken ct)
+    {
+        var session = await ConnectAsync();
+        await session.SendAsync(Assignments.Complete(1, Assignments.Of()));
+        await session.HearAsync(Assignments.Id(1), TaskState.Running);
+        await _rig.Agent.PrepareForExitAsync(ct);
+        Assert.That(_rig.Agent.Description.RuntimeError, Is.Empty);
+
+        _rig.IsHostStopping = true;
+        var exit = _rig.Agent.PrepareForExitAsync(ct);
+        await session.HearAsync<AgentDescription>(news => news.Description.RuntimeError.Length > 0);
+        var ended = await session.HearAsync(Assignments.Id(1), TaskState.Failed);
+        await exit;
+        Assert.That(ended.Details.Kind, Is.EqualTo(TaskErrorKind.HostEvent));
+    }
+
+    [Test]
+    public async Task A_host_that_is_refused_as_a_clone_knows_it()
+    {
+        _manager.Refusal = 409;
+        _rig.Start(_manager.Address);
+        await Eventually.True("the refusal", () => _rig.Agent.SessionFailure is { IsClone: true });
+        _manager.Refusal = null;
+        await Eventually.True("a session", () => _rig.Agent.SessionFailure is null);
+    }
+
+    [Test]
     public async Task Reports_gather_while_one_is_not_acknowledged()
     {
         var session = await ConnectAsync();

@@ -56,6 +56,7 @@ internal sealed class AddPlanner(
     private const int WarnClockSeconds = 10;
 
     private static readonly Version NetworkKernel = new(5, 10);
+    private static readonly Version MinRestic = new(0, 14);
 
     private readonly Dictionary<string, string> _plannedNames = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<IPAddress, string> _plannedAddresses = [];
@@ -146,8 +147,12 @@ internal sealed class AddPlanner(
             .. needsDocker ? ["docker.io"] : Array.Empty<string>(),
             .. Missing("nft", "nftables"), .. Missing("ip", "iproute2"), .. Missing("conntrack", "conntrack"),
         ];
+        if (facts.Restic is { } restic && restic < MinRestic)
+            warnings.Add($"backups need restic {MinRestic} or later, not {restic}: install it from restic's releases");
         if (!facts.Has("apt-get"))
         {
+            if (!facts.Has("restic"))
+                warnings.Add("volumes on this host cannot be backed up or restored without restic");
             if (packages.Count > 0)
                 problems.Add($"Packages are installed only with apt, which {facts.Distribution} does not have. "
                     + $"Install the equivalents of these first: {string.Join(", ", packages)}");
@@ -156,6 +161,7 @@ internal sealed class AddPlanner(
             return [];
         }
         packages.AddRange(Missing("wg", "wireguard-tools"));
+        packages.AddRange(Missing("restic", "restic"));
         packages.AddRange(Missing("update-ca-certificates", "ca-certificates"));
         // Only recommended by docker.io, but on such a kernel no container starts without it.
         if (needsDocker && facts.Has("apparmor"))

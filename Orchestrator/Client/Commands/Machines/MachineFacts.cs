@@ -35,6 +35,9 @@ internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
 
     public Version? Glibc => Text("libc").Split(' ') is ["glibc", var version] ? VersionIn(version) : null;
 
+    /// <summary>Of the installed restic, or else of the distribution's package.</summary>
+    public Version? Restic => VersionIn(Text("restic")) ?? VersionIn(Text("restic-package"));
+
     /// <summary>Of the account that logged in.</summary>
     public long Uid => Number("uid") ?? 0;
 

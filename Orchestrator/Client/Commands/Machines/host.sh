@@ -67,7 +67,7 @@ facts() {
     echo "distribution=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release | tr -d '"')"
     echo "libc=$(getconf GNU_LIBC_VERSION)"
     echo "uid=${SUDO_UID:-0}"
-    for program in apt-get dockerd nft ip conntrack wg apparmor_parser update-ca-certificates ufw firewall-cmd; do
+    for program in apt-get dockerd nft ip conntrack wg apparmor_parser update-ca-certificates restic ufw firewall-cmd; do
         has $program && echo "has=$program"
     done
     [ -d /run/systemd/system ] && echo has=systemd
@@ -78,6 +78,8 @@ facts() {
     [ -e /var/lib/swarmnet/node.json ] && echo has=membership
     [ -e $access ] && echo "access=$(sed -n 's/^ExecStartPost=[^ ]* \([0-9]*\) .*/\1/p' $access)"
     echo "dpkg=$(dpkg_state)"
+    echo "restic=$(restic version | cut -d ' ' -f 2)"
+    echo "restic-package=$(has apt-cache && apt-cache policy restic | sed -n 's/^ *Candidate: //p')"
     echo "free-binary=$(free_kib "${binary%/*}")"
     echo "free-data=$(free_kib /var/lib)"
     addresses

@@ -40,6 +40,7 @@ internal static class ExplanationText
             WriteDomains(run, domains);
         if (service.Autoscaling is { } scaling)
             AutoscaledService.Explain(run, scaling);
+        WriteProblems(run, service.Problems);
     }
 
     public static void Task(Invocation run, TaskExplanationDto task, LastOutputDto output)
@@ -72,6 +73,7 @@ internal static class ExplanationText
         run.Out.WriteLine($"Reserved: {string.Join(", ", Shares(node))}");
         if (node.Networks is { } networks)
             WriteNetworks(run.Out, networks);
+        WriteProblems(run, node.Problems);
         if (node.Waiting.Count == 0)
         {
             run.Out.WriteLine("No service has pending tasks");
@@ -119,6 +121,17 @@ internal static class ExplanationText
         table.WriteTo(output);
         if (closed.Count > MostClosed)
             output.WriteLine("and others");
+    }
+
+    private static void WriteProblems(Invocation run, IReadOnlyList<ProblemDto>? problems)
+    {
+        foreach (var problem in problems ?? [])
+        {
+            run.Out.WriteLine($"Problem: {problem.Summary}");
+            run.Out.WriteLine($"  why: {problem.Cause}");
+            foreach (var line in problem.Fix.Split('\n'))
+                run.Out.WriteLine($"  fix: {run.Hints.Apply(line)}");
+        }
     }
 
     private static void WriteDomains(Invocation run, IReadOnlyList<FindingDto> findings)

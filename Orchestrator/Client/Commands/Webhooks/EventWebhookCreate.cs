@@ -5,6 +5,7 @@ namespace Orchestrator.Client.Commands.Webhooks;
 internal static class EventWebhookCreate
 {
     private const int TargetsFormat = 16;
+    private const int HeartbeatFormat = 18;
 
     public static CliCommand Build() => new(
         "webhook create", "Create a webhook that receives cluster events.", RunAsync)
@@ -14,7 +15,8 @@ internal static class EventWebhookCreate
             "swarmnet webhook create --url https://HOST/PATH --event task.failed --event 'service.*' alarm",
             "swarmnet webhook create --url https://HOST/PATH --event '*' --filter service=web web-news",
             "swarmnet webhook create --url nats://HOST:4222 --nats-creds-file FILE --event '*' queue",
-            "swarmnet webhook create --url https://HOST/PATH --payload slack --event task.failed chat",
+            "swarmnet webhook create --url https://HOST/PATH --payload slack --event 'problem.*' chat",
+            "swarmnet webhook create --url https://HOST/PATH --heartbeat 1m monitor",
         ],
         Usage = "NAME",
         MinArguments = 1,
@@ -26,6 +28,7 @@ internal static class EventWebhookCreate
                 "url"),
             Flag.List("--event", "Events to send: task.failed, service.*, or * for all; can be repeated", "event"),
             Flag.Filter("type, event, service, node, task, network, secret, config, label"),
+            Flag.Text("--heartbeat", "Call the URL at this interval while the cluster has a leader", "duration"),
             Flag.Text("--secret-file", "File with the secret used to sign requests (default: generated)", "file"),
             Flag.Switch("--allow-local", "Allow a URL that points to the manager itself or a link-local address"),
             Flag.Text("--payload", "Format of HTTP requests: cloudevents (default) or slack", "format"),
@@ -52,7 +55,10 @@ internal static class EventWebhookCreate
             AllowLocal = run.IsOn("--allow-local"),
             Payload = run.Choice("--payload", "cloudevents", "slack"),
             Nats = NatsOf(run),
+            Heartbeat = run.Parse("--heartbeat", DurationSyntax.ParseNanoseconds),
         };
+        if (request.Heartbeat is not null)
+            await run.Api.RequireFormatAsync(HeartbeatFormat, "heartbeats", ct);
         if (request.Payload == "slack" || request.Nats is not null
             || url.ToLowerInvariant().Split("://")[0] is "nats" or "tls" or "plugin")
             await run.Api.RequireFormatAsync(TargetsFormat, "webhooks for NATS, Slack and plugins", ct);

@@ -99,6 +99,23 @@ public sealed record JoinRequest
     /// earlier request created. Empty from older hosts.
     /// </summary>
     [Key(4)] public string IdempotencyKey { get; init; } = "";
+
+    /// <summary>Set by a worker that wants to be the same node again. Older managers ignore it.</summary>
+    [Key(5)] public FormerIdentity? Former { get; init; }
+}
+
+/// <summary>Proves that a joining host holds the key of a node, although the certificate may have expired.</summary>
+[MessagePackObject]
+public sealed record FormerIdentity
+{
+    /// <summary>PEM.</summary>
+    [Key(0)] public string Certificate { get; init; } = "";
+
+    /// <summary>Of the <see cref="JoinRequest.CertificateRequest"/>, by the certificate's key.</summary>
+    [Key(1)] public ReadOnlyMemory<byte> Signature { get; init; }
+
+    /// <summary>The host has not left the cluster, so it cannot become another node.</summary>
+    [Key(2)] public bool IsRequired { get; init; }
 }
 
 /// <summary>The answer to a join and to a renewal.</summary>

@@ -103,6 +103,9 @@ public sealed record ProxyTask
     [Key(5)] public bool IsSuspended { get; init; }
 
     [Key(6)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
+
+    /// <summary>It runs on another node.</summary>
+    [Key(7)] public bool IsRemote { get; init; }
 }
 
 [MessagePackObject]
@@ -147,6 +150,23 @@ public sealed record ProxyRequest
 
     /// <summary>The connection stays open, and receives reports with only <see cref="ProxyReport.Demand"/>.</summary>
     [Key(3)] public bool WatchesDemand { get; init; }
+
+    [Key(4)] public NodeContact Contact { get; init; }
+}
+
+/// <summary>Whether a proxy's configuration is kept up to date.</summary>
+public enum NodeContact
+{
+    /// <summary>The request says nothing about it.</summary>
+    Unchanged = 0,
+
+    Connected = 1,
+
+    /// <summary>The daemon runs, but has no session with the leader.</summary>
+    NoManager = 2,
+
+    /// <summary>The host is shutting down, and wants no further requests.</summary>
+    ShuttingDown = 3,
 }
 
 /// <summary>The response to a <see cref="ProxyRequest"/>. Counters start at zero with the process.</summary>
@@ -179,6 +199,12 @@ public sealed record ProxyReport
 
     /// <summary>See <see cref="ActivationRequest"/>.</summary>
     [Key(9)] public ImmutableArray<ServiceId> Demand { get; init; } = [];
+
+    /// <summary>The names of the routes whose latest requests have all failed at the tasks.</summary>
+    [Key(10)] public ImmutableArray<string> FailingRoutes { get; init; } = [];
+
+    /// <summary>The host is shutting down, and a load balancer may not have noticed yet.</summary>
+    [Key(11)] public bool AwaitsLoadBalancer { get; init; }
 }
 
 [MessagePackObject]

@@ -341,4 +341,7 @@ public sealed record NodeNetworking
     /// <see cref="Error"/>, it does not keep tasks off the node.
     /// </summary>
     [Key(6)] public string ProxyError { get; init; } = "";
+
+    /// <inheritdoc cref="ProxyReport.FailingRoutes"/>
+    [Key(7)] public ImmutableArray<string> FailingRoutes { get; init; } = [];
 }

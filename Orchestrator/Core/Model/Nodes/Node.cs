@@ -28,6 +28,9 @@ public sealed record Node : IStoreObject
     /// <summary>Null until an agent that can follow a CA rotation has connected.</summary>
     [Key(7)] public NodeTls? Tls { get; init; }
 
+    /// <summary>The address of another host that keeps connecting with this node's identity; usually empty.</summary>
+    [Key(8)] public string CloneAddress { get; init; } = "";
+
     public string Key => Id.Value;
 
     /// <summary>Hosts may share a hostname.</summary>
@@ -40,7 +43,9 @@ public sealed record Node : IStoreObject
     public bool IsDown => Status.State == NodeState.Down;
 
     /// <summary>It may be given new tasks.</summary>
-    public bool TakesTasks => IsAvailable && !Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
+    public bool TakesTasks => IsAvailable && !IsDiskFull;
+
+    public bool IsDiskFull => Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 
     /// <summary>It is ready and active, and its runtime works.</summary>
     public bool IsAvailable =>

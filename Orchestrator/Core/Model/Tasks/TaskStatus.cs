@@ -102,6 +102,13 @@ public sealed record TaskStatus
     /// <summary>The task is to stop, but waits for a long request, and can serve other requests meanwhile.</summary>
     [Key(17)] public bool AwaitsLongRequest { get; init; }
 
+    /// <summary>When the kernel last killed a container for lack of memory. It outlasts a restart in place.</summary>
+    [Key(18)] public DateTimeOffset? OutOfMemoryAt
+    {
+        get => _rare.OutOfMemoryAt;
+        init => _rare = value == OutOfMemoryAt ? _rare : _rare with { OutOfMemoryAt = value };
+    }
+
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? ReleasedTexts.DetailsOf(this);
 
     public TrialHolder Trial => StoredTrial == TrialHolder.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
@@ -130,7 +137,8 @@ public sealed record TaskStatus
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
-        ImmutableArray<string> ImageVolumes, TaskError? Details = null, TrialHolder Trial = TrialHolder.None)
+        ImmutableArray<string> ImageVolumes, TaskError? Details = null, TrialHolder Trial = TrialHolder.None,
+        DateTimeOffset? OutOfMemoryAt = null)
     {
         public static readonly RareFields None = new("", [], "", null, [], null, 0, []);
     }

@@ -36,6 +36,9 @@ public sealed record Hook : IStoreObject
     /// <summary>Null unless the target is NATS.</summary>
     [Key(10)] public NatsSettings? Nats { get; init; }
 
+    /// <summary>The interval at which the leader calls the receiver; null for none.</summary>
+    [Key(11)] public TimeSpan? Heartbeat { get; init; }
+
     /// <summary>Empty unless the target is a plugin.</summary>
     public string PluginName => Target == HookTarget.Plugin ? Url[PluginScheme.Length..] : "";
 

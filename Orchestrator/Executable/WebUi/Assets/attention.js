@@ -1,16 +1,17 @@
-/** The panel on top of the map: what waits or fails, why, and what would help. */
+/** The panel on top of the map: the cluster's problems, with their causes and fixes. */
 import { abort, promote, rollBack } from './acts.js';
 import { actButton } from './act.js';
 import { Answer } from './answer.js';
+import { cluster, tasksOf } from './cluster.js';
 import { Growth } from './controls.js';
 import { lastWords } from './lastwords.js';
+import { problems } from './problems.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
 import { can, now, read } from './server.js';
-import { nodeName } from './states.js';
-import { troubles } from './troubles.js';
+import { isBad, kindOf, nodeName } from './states.js';
 import { h } from './view.js';
-import { count, lasting } from './words.js';
+import { lasting } from './words.js';
 
 /** An explanation looks at every node: not for each change of a busy cluster. */
 const Fresh = 5_000;
@@ -22,8 +23,12 @@ export class Attention {
 
     /** @param isQuiet nothing to say when all is well */
     draw(fits, isQuiet = false) {
-        const all = troubles().filter(one => fits(one));
-        const shown = new Set(all.slice(0, this.growth.limit).map(one => one.key));
+        const { list, error } = problems();
+        if (error && !isQuiet)
+            return h('section', { class: 'attention' }, h('p', { class: 'why' }, `Cannot list the problems: ${error}`));
+        if (!list) return null;
+        const all = list.map(one => withObjects(one)).filter(one => fits(one));
+        const shown = new Set(all.slice(0, this.growth.limit).map(one => one.ID));
         for (const key of this.explanations.keys()) if (!shown.has(key)) this.explanations.delete(key);
         if (all.length === 0 && isQuiet) return null;
         return h(
@@ -32,7 +37,7 @@ export class Attention {
             h(
                 'h2',
                 { id: 'attention' },
-                all.length > 0 ? 'Needs attention' : 'Nothing is pending or failing',
+                all.length > 0 ? 'Needs attention' : 'No problems',
                 all.length > 0 && h('span', { class: 'count' }, all.length),
             ),
             all.length > 0
@@ -53,93 +58,61 @@ export class Attention {
     item(one) {
         return h(
             'li',
-            { key: one.key },
+            { key: one.ID },
             h(
                 'div',
                 { class: 'what' },
-                one.service
-                    ? link(['services', one.service.Spec.Name], { class: 'name' }, one.service.Spec.Name)
-                    : link(['nodes', one.node.ID], { class: 'name' }, nodeName(one.node)),
-                ' ',
-                titleOf(one),
-                h('span', { class: 'soft' }, ` · ${lasting(now() - one.since)}`),
+                one.service && [link(['services', one.service.Spec.Name], { class: 'name' }, one.service.Spec.Name), ' '],
+                one.node && [link(['nodes', one.node.ID], { class: 'name' }, nodeName(one.node)), ' '],
+                one.Summary,
+                one.OpenedAt && h('span', { class: 'soft' }, ` · ${lasting(now() - Date.parse(one.OpenedAt))}`),
             ),
-            this.details(one),
+            this.placement(one) ?? [h('p', { class: 'why' }, one.Cause), h('p', { class: 'soft' }, `Fix: ${one.Fix}`)],
+            one.service && actions(one),
         );
-    }
-
-    details(one) {
-        switch (one.kind) {
-            case 'waiting':
-                return this.placement(one);
-            case 'failing':
-            case 'job':
-                return [
-                    h('p', { class: 'why' }, one.reason),
-                    one.newest && lastWords(one.newest),
-                    h(
-                        'p',
-                        { class: 'help' },
-                        one.newest && link(['tasks', one.newest.ID], { class: 'button' }, 'View task'),
-                        can('read log')
-                            && link(['services', one.service.Spec.Name, 'logs'], { class: 'button' }, 'Logs'),
-                        one.kind === 'failing'
-                            && one.newest.Revision === one.service.TemplateRevision
-                            && one.service.PreviousSpec
-                            && actButton('Roll back', () => rollBack(one.service)),
-                    ),
-                ];
-            case 'update':
-                return [
-                    h('p', { class: 'why' }, one.reason),
-                    one.newest && lastWords(one.newest),
-                    one.update.state.endsWith('paused')
-                        && h(
-                            'p',
-                            { class: 'help' },
-                            actButton('Continue update', () => promote(one.service)),
-                            actButton('Abort update', () => abort(one.service)),
-                            link(
-                                ['services', one.service.Spec.Name, 'history'],
-                                { class: 'button' },
-                                'View changes',
-                            ),
-                        ),
-                ];
-            default:
-                return h('p', { class: 'why' }, one.reason);
-        }
     }
 
     /** As swarmnet explain has it: why each kind of node refuses, and what would make one fit. */
     placement(one) {
-        if (!this.explanations.has(one.key))
+        const waiting = one.Kind === 'service' ? one.tasks.filter(task => kindOf(task) === 'waiting') : [];
+        if (waiting.length === 0) return null;
+        if (!this.explanations.has(one.ID))
             this.explanations.set(
-                one.key,
-                new Answer(() => read(`api/swarmnet/v1/explain/services/${one.service.ID}`), 'read service'),
+                one.ID,
+                new Answer(() => read(`api/swarmnet/v1/explain/services/${one.ServiceID}`), 'read service'),
             );
-        const answer = this.explanations.get(one.key);
-        const next = answer.get(`${Math.floor(now() / Fresh)} ${one.tasks.length}`)?.Next;
-        if (!next || next.Fitting > 0 || next.Refusals.length === 0)
-            return h('p', { class: 'why' }, next?.Reason ?? one.reason);
-        return refusalsOf(next);
+        const next = this.explanations.get(one.ID).get(`${Math.floor(now() / Fresh)} ${waiting.length}`)?.Next;
+        return next && !next.Fitting && next.Refusals.length > 0 ? refusalsOf(next) : null;
     }
 }
 
-function titleOf(one) {
-    switch (one.kind) {
-        case 'waiting':
-            return `${count(one.tasks.length, 'task')} waiting for a node`;
-        case 'held':
-            return `${count(one.tasks.length, 'task')} not running yet (${one.tasks[0].State})`;
-        case 'failing':
-            if (one.times === 0) return 'keeps failing';
-            return one.times > 1 ? `failed ${one.times} times in the last 10 minutes` : 'has failed';
-        case 'job':
-            return 'failed in its last run';
-        case 'update':
-            return one.update.words;
-        default:
-            return one.title;
-    }
+function withObjects(problem) {
+    const service = cluster.services.get(problem.ServiceID);
+    const tasks = service ? [...tasksOf(service.ID)] : [];
+    return { ...problem, service, tasks, node: cluster.nodes.get(problem.NodeID) };
+}
+
+function actions({ Kind: kind, service, tasks }) {
+    if (!['service', 'job', 'update', 'out-of-memory'].includes(kind)) return null;
+    const failed = tasks.filter(task => isBad(task)).reduce((a, b) => (b.time > (a?.time ?? 0) ? b : a), null);
+    const isPaused = kind === 'update' && service.UpdateStatus?.State.endsWith('paused');
+    if (!failed && !isPaused) return null;
+    return [
+        failed && lastWords(failed),
+        h(
+            'p',
+            { class: 'help' },
+            failed && link(['tasks', failed.ID], { class: 'button' }, 'View task'),
+            can('read log') && link(['services', service.Spec.Name, 'logs'], { class: 'button' }, 'Logs'),
+            kind === 'service'
+                && failed.Revision === service.TemplateRevision
+                && service.PreviousSpec
+                && actButton('Roll back', () => rollBack(service)),
+            isPaused && [
+                actButton('Continue update', () => promote(service)),
+                actButton('Abort update', () => abort(service)),
+                link(['services', service.Spec.Name, 'history'], { class: 'button' }, 'View changes'),
+            ],
+        ),
+    ];
 }

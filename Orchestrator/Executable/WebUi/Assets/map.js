@@ -64,9 +64,9 @@ export function mapView() {
                         ? fits({
                               Name: one.service.Spec.Name,
                               ServiceID: one.service.ID,
-                              NodeID: one.tasks?.[0].NodeID,
+                              NodeID: one.tasks[0]?.NodeID,
                           })
-                        : fits({ Name: '', NodeID: one.node.ID })),
+                        : fits({ Name: '', NodeID: one.NodeID })),
             ),
             h(
                 'div',

@@ -85,7 +85,7 @@ export function serviceView([name]) {
             domains(service),
             progress(service),
             service.Endpoint?.Ports && closedPorts(explanation.get(Math.floor(now() / Fresh))?.Closed),
-            tab === '' && attention.draw(one => one.service?.ID === service.ID && one.kind !== 'update', true),
+            tab === '' && attention.draw(one => one.service?.ID === service.ID && one.Kind !== 'update', true),
             h(
                 'nav',
                 { class: 'tabs', 'aria-label': service.Spec.Name },

@@ -4,10 +4,10 @@ import { createServiceLine } from './commands.js';
 import { Growth, badge, filterField, table } from './controls.js';
 import { serviceFilter } from './filter.js';
 import { quotaSummary } from './namespaces.js';
+import { problems } from './problems.js';
 import { link, remembered } from './route.js';
 import { showsDeploy } from './server.js';
 import { countOf, isAutoscaled, isJob, modeOf, progressOf, stackOf, updateOf } from './states.js';
-import { troubles } from './troubles.js';
 import { h } from './view.js';
 import { ago, byName, imageOf } from './words.js';
 
@@ -36,11 +36,7 @@ export function servicesView() {
     return {
         title: 'Services',
         draw() {
-            const bad = new Map(
-                troubles()
-                    .filter(one => one.service)
-                    .map(one => [one.service.ID, one]),
-            );
+            const bad = new Map((problems().list ?? []).toReversed().map(one => [one.ServiceID, one]));
             const rows = [...cluster.services.values()]
                 .filter(serviceFilter(remembered('filter')))
                 .sort((a, b) => byName(a.Spec.Name, b.Spec.Name));
@@ -104,14 +100,13 @@ function stateCell(service, bad) {
             update.state.endsWith('paused') ? 'warn' : 'busy',
         );
     }
-    const trouble = bad.get(service.ID);
-    if (!trouble) return badge('OK', 'good');
-    return badge(
-        { failing: 'failing', waiting: 'waiting', held: 'starting', job: 'last run failed', update: update?.words }[
-            trouble.kind
-        ],
-        trouble.kind === 'failing' || trouble.kind === 'job' ? 'bad' : 'warn',
-    );
+    const problem = bad.get(service.ID);
+    if (!problem) {
+        const { running, wanted } = countOf(service);
+        return running < wanted && !isJob(service) ? badge('starting', 'busy') : badge('OK', 'good');
+    }
+    const words = { service: 'failing', job: 'last run failed', update: update?.words };
+    return badge(words[problem.Kind] ?? 'needs attention', problem.Severity === 'critical' ? 'bad' : 'warn');
 }
 
 export function portsOf(service) {

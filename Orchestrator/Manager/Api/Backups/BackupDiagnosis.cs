@@ -2,13 +2,14 @@ using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Leader.Backups;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>The backup checks of <c>doctor</c>, and the warnings about a policy that was just set.</summary>
 internal static class BackupDiagnosis
 {
-    public const string Check = "backups";
+    public const string Check = BackupProblems.Check;
 
     private const int MaxFindings = 20;
     private const int MaxCheckedNodes = 50;
@@ -22,38 +23,18 @@ internal static class BackupDiagnosis
         var missing = await MissingProgramsAsync(manager, state, catalog.Policies, ct);
         return missing.Select(text => new Finding(
                 Severity.Error, Check, text, "backups and restores on this node fail", "install it on that node"))
-            .Concat(Of(state, manager.Time.GetUtcNow())).Take(MaxFindings).Concat(BackupCoverage.Of(state));
+            .Concat(OfUnusedPolicies(state)).Take(MaxFindings).Concat(BackupCoverage.Of(state));
     }
 
-    public static IEnumerable<Finding> Of(StateSnapshot state, DateTimeOffset now)
+    internal static IEnumerable<Finding> OfUnusedPolicies(StateSnapshot state)
     {
         var catalog = new BackupCatalog(state);
-        foreach (var policy in catalog.Policies)
-        {
-            if (!catalog.VolumesOf(policy).Any())
-                yield return new(Severity.Warn, Check,
-                    $"the backup policy of {BackupCatalog.Describe(policy.Namespace, policy.Volume)} covers no volume",
-                    "nothing is backed up",
-                    $"check the name with swarmnet volume ls{Namespaces.Flag(policy.Namespace)}, or remove the policy: "
-                    + $"swarmnet volume backup --rm {BackupCatalog.Arguments(policy.Namespace, policy.Volume)}");
-            foreach (var status in catalog.StatusOf(policy, now))
-            {
-                var subject = BackupCatalog.Describe(policy.Namespace, status.Volume);
-                var command = $"swarmnet volume backup {BackupCatalog.Arguments(policy.Namespace, status.Volume)}";
-                var last = status.LastBackup is { } time
-                    ? FormattableString.Invariant($"the last good backup is from {time.UtcDateTime:u}")
-                    : "there is no good backup";
-                if (status.Error is not null || status.Overdue)
-                    yield return new(status.Overdue ? Severity.Error : Severity.Warn, Check,
-                        $"the backup of {subject} " + (!status.Overdue ? "failed"
-                            : status.Error is null ? "is overdue" : "is overdue, and failed")
-                        + (status.Error is null ? "" : $": {status.Error}"),
-                        last, $"see {command} --show, fix the cause, and run {command}");
-                else if (status.Warning is { } warning)
-                    yield return new(Severity.Warn, Check, $"the backup of {subject} had a warning: {warning}",
-                        "the newest snapshot may lack data", $"see {command} --show");
-            }
-        }
+        return catalog.Policies.Where(policy => !catalog.VolumesOf(policy).Any()).Select(policy => new Finding(
+            Severity.Warn, Check,
+            $"the backup policy of {BackupCatalog.Describe(policy.Namespace, policy.Volume)} covers no volume",
+            "nothing is backed up",
+            $"check the name with swarmnet volume ls{Namespaces.Flag(policy.Namespace)}, or remove the policy: "
+            + $"swarmnet volume backup --rm {BackupCatalog.Arguments(policy.Namespace, policy.Volume)}"));
     }
 
     public static async Task<IEnumerable<string>> WarningsAsync(

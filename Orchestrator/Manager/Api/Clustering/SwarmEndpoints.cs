@@ -52,7 +52,8 @@ internal sealed class SwarmEndpoints(ApiContext context)
     private async Task JoinAsync(HttpContext http)
     {
         var request = await RequestBody.ReadAsync(http, WireJson.Default.SwarmJoinDto);
-        NodeRefusals.RequireOutside(context.Node.Status);
+        if (context.Node.Status is not { Role: LocalNodeRole.Worker, IsDisconnected: true })
+            NodeRefusals.RequireOutside(context.Node.Status);
         await context.Node.JoinAsync(SwarmRequests.Read(request), http.RequestAborted);
         await Respond.EmptyAsync(http);
     }

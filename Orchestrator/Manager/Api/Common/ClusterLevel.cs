@@ -1,5 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Common;
 

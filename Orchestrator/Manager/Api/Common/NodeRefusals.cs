@@ -1,5 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Common;
 
@@ -46,8 +47,12 @@ internal static class NodeRefusals
     public static void RequireOutside(LocalNodeStatus status)
     {
         if (status.Role != LocalNodeRole.Inactive)
-            throw ApiException.Unavailable(AlreadyPart, ErrorCodes.AlreadyInCluster);
+            throw AlreadyMember();
     }
+
+    /// <param name="detail">a further sentence</param>
+    public static ApiException AlreadyMember(string detail = "") =>
+        ApiException.Unavailable($"{AlreadyPart} {detail}".TrimEnd(), ErrorCodes.AlreadyInCluster);
 
     /// <summary>For a new cluster by force, which begins with what a manager has; it may be without a leader.</summary>
     public static void RequireManager(LocalNodeStatus status)

@@ -66,7 +66,11 @@ internal static class ContainerList
     {
         var list = await engine.GetAsync(target, http.RequestAborted, http.Version());
         // A pod is shown by its main container.
-        JsonNode[] containers = [.. list.Items().Where(container => http.Flag("all") || !IsPodMember(container))];
+        JsonNode[] containers =
+        [
+            .. list.Items().Where(container => (http.Flag("all") || !IsPodMember(container))
+                && container.Field("Labels").Text(LabelNames.Inert).Length == 0),
+        ];
         (list as JsonArray)?.Clear();
         foreach (var container in containers.Where(one => one.Field("Labels").Text(LabelNames.TaskId).Length == 0))
             foreach (var name in container.Texts("Names"))

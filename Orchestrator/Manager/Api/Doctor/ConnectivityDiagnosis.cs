@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 

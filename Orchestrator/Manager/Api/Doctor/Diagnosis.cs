@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
@@ -23,13 +24,14 @@ public static class Diagnosis
     public static ImmutableArray<Finding> Of(HostFacts facts) =>
     [
         OfNode(facts),
+        .. ContactDiagnosis.Of(facts),
         .. facts.Discovery is { } discovery ? DiscoveryDiagnosis.Of(discovery) : [],
         .. facts.Group is { } group ? GroupDiagnosis.Of(group) : [],
         .. Of(facts.Disk),
         .. facts.Certificate is { } certificate ? [OfCertificate(certificate, facts.Now)] : (Finding[])[],
         OfEngine(facts.Engine),
-        .. DiskDiagnosis.Of("this node", facts.Engine.DiskFull),
-        .. MemoryDiagnosis.Of("this node", facts.Engine.MemoryPressure),
+        .. DiskDiagnosis.Full("this node", facts.Engine.DiskFull) is { } full ? [full] : (Finding[])[],
+        .. MemoryDiagnosis.Of("this node", facts.Engine.MemoryPressure) is { } pressure ? [pressure] : (Finding[])[],
         .. OfKernel(facts),
         .. facts.Firewalls.Select(OfFirewall),
         .. facts.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],
@@ -92,8 +94,8 @@ public static class Diagnosis
         if (left <= TimeSpan.Zero)
             return new Finding(Severity.Error, "certificate", $"this node's certificate expired at {until} UTC",
                 "other nodes reject this node",
-                "correct the clock if it is wrong; otherwise restart the daemon on a manager, "
-                + "or leave and rejoin on a worker");
+                "correct the clock if it is wrong; otherwise restart the daemon on a manager\n"
+                + $"on a worker, {ContactDiagnosis.Rejoin}");
         // Renewal begins between 50 and 80 % of its time: so late it has failed for some time.
         return left < (certificate.NotAfter - certificate.NotBefore) / 5
             ? new Finding(Severity.Warn, "certificate", $"this node's certificate expires at {until} UTC",

@@ -1,3 +1,5 @@
+using Orchestrator.Manager.Problems;
+
 namespace Orchestrator.Manager.Api.Doctor;
 
 /// <summary>Of a daemon with <c>--discovery</c>. Problems are empty if there are none.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Contracts;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
@@ -44,7 +45,8 @@ internal static class GroupDiagnosis
 
     private static Finding OfLoss(string lost) => new(Severity.Error, "log", $"this manager lost data: {lost}",
         "this manager no longer votes, so that no acknowledged change is lost",
-        "remove this manager from the cluster and rejoin: swarmnet leave --force, then swarmnet join");
+        "it rejoins by itself while the other managers have a quorum; without one, run swarmnet init "
+        + "--force-new-cluster on the manager with the newest data");
 
     private static Finding OfPeer(PeerFacts peer)
     {

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Names;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 

@@ -13,6 +13,12 @@ public sealed record HostFacts
 
     public CertificateFacts? Certificate { get; init; }
 
+    /// <summary>Null while the node has a session with the leader.</summary>
+    public DisconnectionFacts? Disconnection { get; init; }
+
+    /// <summary>A manager's advertised address, if it does not lead to this host; otherwise empty.</summary>
+    public string LostAddress { get; init; } = "";
+
     /// <summary>Of a manager.</summary>
     public GroupFacts? Group { get; init; }
 
@@ -23,6 +29,10 @@ public sealed record HostFacts
 
     public ImmutableArray<FirewallFacts> Firewalls { get; init; } = [];
 }
+
+/// <param name="Manager">the last one that was tried, <c>ip:port</c></param>
+/// <param name="IsClone">another host is connected as this node</param>
+public sealed record DisconnectionFacts(string Manager, string Error, bool IsClone);
 
 /// <summary>An active ufw or firewalld.</summary>
 /// <param name="Commands">add the rules that the node lacks</param>

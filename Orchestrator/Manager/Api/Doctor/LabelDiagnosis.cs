@@ -1,6 +1,7 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
@@ -16,11 +17,9 @@ internal static class NetworkDiagnosis
     private const int MostNamed = 10;
 
     /// <summary>Only route conflicts for a cluster that uses no networks.</summary>
-    /// <param name="examined">a node that was looked at by itself: what it says is known</param>
-    public static IEnumerable<Finding> Of(StateSnapshot state, NodeId? examined = null)
+    public static IEnumerable<Finding> Of(StateSnapshot state)
     {
-        if (state.Cluster is not { } cluster || state.Networks.Values.All(network => network.Spec.Ingress)
-            && state.Services.Values.All(service => service.IngressPorts.IsEmpty) && !RouteIndex.HasRoutes(state))
+        if (state.Cluster is not { } cluster || !NodeProblems.UsesNetworks(state))
             return OfRoutes(state);
         return
         [
@@ -28,7 +27,7 @@ internal static class NetworkDiagnosis
             .. state.Networks.Values.Where(network => network.Subnet.Length > 0)
                 .Select(network => OfAddresses(state, network)).OfType<Finding>(),
             .. OfRoutes(state),
-            .. OfNodes(state, examined),
+            .. OfNodes(state),
         ];
     }
 
@@ -81,27 +80,9 @@ internal static class NetworkDiagnosis
                    "remove the network and create it again, without --subnet or with another one");
     }
 
-    private static IEnumerable<Finding> OfNodes(StateSnapshot state, NodeId? examined)
+    private static IEnumerable<Finding> OfNodes(StateSnapshot state)
     {
         var nodes = state.Nodes.Values.Where(node => node.IsReady).ToArray();
-        foreach (var node in nodes.Where(
-            node => node.Description.Networking is { Error.Length: > 0 } && node.Id != examined))
-            yield return new Finding(Severity.Error, "networks",
-                $"networking is unavailable on node {node.Description.Hostname}: {node.Description.Networking!.Error}",
-                "the node gets no tasks that use a network, and its published ports reach no tasks",
-                "fix the reported problem on the node");
-        foreach (var node in nodes.Where(node => node.Description.Networking is { ProxyError.Length: > 0 }))
-            yield return new Finding(Severity.Error, "networks",
-                $"the proxy on node {node.Description.Hostname} has a problem: "
-                + node.Description.Networking!.ProxyError,
-                "requests for domains may fail on that node, and calls from its tasks may bypass the mesh",
-                "read the daemon's log on that node");
-        foreach (var node in nodes.Where(node => node.Description.Networking is { TakenPorts.IsEmpty: false }))
-            yield return new Finding(Severity.Warn, "ports",
-                $"published ports that are not forwarded to tasks on node {node.Description.Hostname}: "
-                + string.Join(", ", node.Description.Networking!.TakenPorts.Take(MostNamed)),
-                "connections to these ports on that node reach another program, or fail",
-                "stop the program that uses the port on that node, or publish another port");
         var older = nodes.Where(node => node.Description.Networking is null).ToArray();
         if (older.Length > 0)
             yield return new Finding(Severity.Warn, "networks",

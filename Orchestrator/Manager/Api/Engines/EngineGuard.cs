@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
@@ -9,6 +11,9 @@ namespace Orchestrator.Manager.Api.Engines;
 /// </summary>
 internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 {
+    private static readonly string Pins = "/containers/json?all=1&filters="
+        + Uri.EscapeDataString($"{{\"label\":[\"{LabelNames.Inert}={InertPurposes.ImagePin}\"]}}");
+
     public bool IsInCluster => context.Node.Status is { Role: not LocalNodeRole.Inactive } or { IsLocked: true };
 
     /// <returns>by name, why a volume must not be deleted</returns>
@@ -32,10 +37,32 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     /// <param name="image">as inspected</param>
     public async Task RequireUnusedImageAsync(string name, JsonNode image, CancellationToken ct)
     {
-        if ((await KeptImagesAsync(ct)).BrokenByRemoving(name, image) is { } use)
+        var kept = await KeptImagesAsync(ct);
+        if (kept.BrokenByRemoving(name, image) is { } use)
             throw ApiException.Conflict(
                 $"image {name} is in use by {(use.IsForRollback ? "a kept revision of " : "")}service {use.Service}: "
                 + "remove the service first, or free space with swarmnet image prune", ErrorCodes.InUse);
+        await UnpinAsync(kept, [image], ct);
+    }
+
+    /// <summary>Frees those of the images that are no longer in use, before their node notices that.</summary>
+    public async Task UnpinAsync(KeptImages kept, IEnumerable<JsonNode> images, CancellationToken ct)
+    {
+        var unused = images.Where(image => kept.UseOf(image) is null).Select(image => image.Text("Id")).ToHashSet();
+        if (unused.Count == 0)
+            return;
+        var pins = await engine.GetAsync(Pins, ct);
+        foreach (var pin in pins.Items().Where(pin => unused.Contains(pin.Text("ImageID"))))
+        {
+            try
+            {
+                await engine.CallAsync(HttpMethod.Delete, $"/containers/{pin.Text("Id")}", null, ct);
+            }
+            catch (ApiException e) when (e.Status < StatusCodes.Status500InternalServerError)
+            {
+                // The node has removed it meanwhile.
+            }
+        }
     }
 
     private static EngineUseRequest RemovalOf(IEnumerable<string> volumes) =>

@@ -95,6 +95,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
             .Where(image => !onlyDangling || KeptImages.TagsOf(image).Length == 0).ToArray();
         var kept = await _guard.KeptImagesAsync(_ct);
+        await _guard.UnpinAsync(kept, selected, _ct);
         if (selected.All(image => kept.UseOf(image) is null))
             return null;
         var ofContainers = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
@@ -122,7 +123,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var filter = FilterOf("until");
         var unused = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Where(one => one.Text("State") is "created" or "exited" or "dead"
-                && !one.Map("Labels").ContainsKey(LabelNames.TaskId)
+                && !one.Map("Labels").ContainsKey(LabelNames.TaskId) && !one.Map("Labels").ContainsKey(LabelNames.Inert)
                 && !one.Map("Labels").ContainsKey("com.docker.swarm.task.id") // keeps data after an import
                 && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(one.Number("Created")), one.Map("Labels")))
             .Select(one => one.Text("Id")).ToArray();

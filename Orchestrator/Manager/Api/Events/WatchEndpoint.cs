@@ -7,6 +7,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Events;
 

@@ -6,15 +6,15 @@ using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Doctor;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
 /// <summary>The reasons why the domains of services do not work.</summary>
 internal static class DomainDiagnosis
 {
-    private const string Check = "domains";
+    private const string Check = RouteProblems.Check;
     private const int MaxFindings = 20;
-    private const int MaxNamed = 5;
 
     /// <returns>nothing if no service has a domain</returns>
     public static async Task<IReadOnlyList<Finding>> RunAsync(
@@ -113,10 +113,9 @@ internal static class DomainDiagnosis
     private static IEnumerable<Finding> OfBackends(ServiceRoute[] routes) =>
         from route in routes
         where route.Backend is not null
-        group GatewayOptions.NameOf(route.Route) by (route.Service.UniqueName, Problem: route.Backend!) into same
-        select new Finding(same.Key.Problem.Status == RouteDto.Maintenance ? Severity.Warn : Severity.Error, Check,
-            $"{Names([.. same])} of service {same.Key.UniqueName}: {same.Key.Problem.Status}", same.Key.Problem.Cause,
-            same.Key.Problem.Remedy);
+        group route by (route.Service.UniqueName, Problem: route.Backend!) into same
+        select RouteProblems.OfBackend(
+            [.. same.Select(one => GatewayOptions.NameOf(one.Route))], same.First().Service, same.Key.Problem);
 
     private static IEnumerable<Finding> OfAuthentication(StateSnapshot state, ServiceRoute[] routes) =>
         from service in routes.Select(route => route.Service).DistinctBy(service => service.Id)
@@ -125,15 +124,8 @@ internal static class DomainDiagnosis
         select new Finding(Severity.Error, Check, $"service {service.UniqueName}: {problem}",
             "users cannot sign in", "store a valid htpasswd file in the secret");
 
-    private static Finding? OfCertificate(ServiceRoute host) => host.Certificate is { } problem
-        ? new Finding(
-            problem.IsServed || problem.Status == RouteDto.CertificatePending ? Severity.Warn : Severity.Error, Check,
-            $"{host.Route.Host}: {problem.Cause}",
-            problem.Consequence ?? (problem.IsServed
-                ? "HTTPS works until the current certificate expires"
-                : "HTTPS clients get an error"),
-            problem.Remedy)
-        : null;
+    private static Finding? OfCertificate(ServiceRoute host) =>
+        host.Certificate is { } problem ? RouteProblems.OfCertificate(host.Route, problem) : null;
 
     /// <summary>Never an error: NAT, load balancers, CDNs and split DNS all hide the nodes' addresses.</summary>
     private static IEnumerable<Finding> OfDns(
@@ -150,8 +142,8 @@ internal static class DomainDiagnosis
         {
             var isIpv6 = family.Key == AddressFamily.InterNetworkV6;
             var record = isIpv6 ? "AAAA" : "A";
-            var what = $"the {record} record of {name} points to {Names([.. family.Select(one => one.ToString())])}, "
-                + "which is not a known address of a node";
+            var targets = RouteProblems.Names([.. family.Select(one => one.ToString())]);
+            var what = $"the {record} record of {name} points to {targets}, which is not a known address of a node";
             yield return isProven
                 ? new(Severity.Ok, Check, $"{what}, but the CA reached the gateway")
                 : new(Severity.Warn, Check, what,
@@ -173,9 +165,6 @@ internal static class DomainDiagnosis
     private static IEnumerable<IPAddress> AddressesOf(Node node) =>
         new[] { node.Status.Address, node.Description.Networking?.DataAddress }
             .Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
-
-    public static string Names(string[] names) => string.Join(", ", names.Take(MaxNamed))
-        + (names.Length > MaxNamed ? $" and {names.Length - MaxNamed} more" : "");
 
     private sealed record ServiceRoute(
         Service Service, HttpRoute Route, RouteProblem? Backend, RouteProblem? Certificate, bool UsesHttp01);

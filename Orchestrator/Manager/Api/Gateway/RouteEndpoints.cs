@@ -8,6 +8,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 

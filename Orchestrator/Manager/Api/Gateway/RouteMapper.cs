@@ -2,6 +2,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Orchestrator.Control.Store;
+using Orchestrator.Manager.Problems;
 using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
@@ -40,6 +41,8 @@ internal static class StateGauges
             "Tasks waiting to be assigned to a node", state => state.UnplacedTasks.Count());
         Count("swarmnet_raft_applied_index",
             "Index of the last Raft log entry applied on this manager", state => (long)state.Index);
+        meter.CreateObservableGauge("swarmnet_problem", () => context.Manager is { } manager ? Problems(manager) : None,
+            null, "1 for each current problem of the cluster");
         meter.CreateObservableGauge("swarmnet_managers_spare",
             () => context.Manager is { } manager ? [new Measurement<long>(manager.Group.Status.Margin)] : None,
             null, "Managers that can fail without loss of quorum; negative if quorum is lost");
@@ -51,6 +54,12 @@ internal static class StateGauges
             meter.CreateObservableGauge(name, () => context.Manager is { } manager ? read(manager.Store.Current) : None,
                 null, help);
     }
+
+    private static IEnumerable<Measurement<long>> Problems(ManagerContext manager) =>
+        ClusterProblems.Of(manager.Store.Current, manager.Group.Status, manager.Time.GetUtcNow()).Select(problem =>
+            new Measurement<long>(
+                1, Label("kind", problem.KindName), Label("subject", problem.Subject),
+                Label("severity", problem.SeverityName)));
 
     /// <summary>Each state, also those that no node is in: as Docker does, so that nothing has to be guessed.</summary>
     private static IEnumerable<Measurement<long>> Nodes(StateSnapshot state)

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 

@@ -3,6 +3,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Primitives.Collections;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 

@@ -4,6 +4,7 @@ using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 

@@ -6,6 +6,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Scheduling;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 

@@ -1,3 +1,5 @@
+using Orchestrator.Manager.Clustering;
+
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>The managers with a vote that would be left, as they are seen from here.</summary>

@@ -5,52 +5,22 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
-using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Doctor;
-using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Http;
-using Orchestrator.Manager.Api.Plugins;
-using Orchestrator.Manager.Api.Volumes;
-using Orchestrator.Manager.Api.Volumes.Paths;
 using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api.Recovery;
 
 /// <summary>
-/// For operators: what is wrong, the cluster's state out to a file and back, and a new key for a manager's log.
+/// For operators: the cluster's state out to a file and back, and a new key for a manager's log.
 /// </summary>
 internal sealed class RecoveryEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/swarmnet/v1/doctor", DiagnoseAsync).AnswersAlways().Requires(Verb.Read, "diagnosis");
         routes.MapPost("/swarmnet/v1/backup", BackupAsync).OnlyReads().Requires(Verb.Create, "backup");
         routes.MapPost("/swarmnet/v1/restore", RestoreAsync).AnswersAlways().Requires(Verb.Create, "cluster");
         routes.MapPost("/swarmnet/v1/rotate-key", RotateKeyAsync).Requires(Verb.Update, "encryption-key");
-    }
-
-    private async Task DiagnoseAsync(HttpContext http)
-    {
-        var facts = await context.Node.ExamineAsync(http.RequestAborted);
-        var examined = facts.Networks is null ? null : facts.Node.NodeId;
-        var ofCluster = context.Manager?.Store.Current is { } state
-            ? HeartbeatDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
-                .Concat(VolumeDiagnosis.Of(state)).Concat(PathDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
-                .Concat(ImageVolumeDiagnosis.Of(state))
-                .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
-                .Concat(MemoryDiagnosis.Of(state, facts.Node.NodeId))
-                .Concat(CrashLoopDiagnosis.Of(state, context.Time.GetUtcNow()))
-                .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))
-            : [];
-        var ofNodes = context.Manager is { Store.Current: var current } manager
-            ? (await BackupDiagnosis.RunAsync(manager, current, http.RequestAborted)).Concat(
-                await DomainDiagnosis.RunAsync(manager, current, current.Services.Values, http.RequestAborted))
-            : [];
-        var ofPlugins = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
-        IReadOnlyList<FindingDto> findings =
-            [.. Diagnosis.Of(facts).Concat(ofCluster).Concat(ofNodes).Concat(ofPlugins).Select(FindingMapper.Write)];
-        await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
     }
 
     /// <summary>

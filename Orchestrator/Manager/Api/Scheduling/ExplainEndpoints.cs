@@ -15,6 +15,7 @@ using Orchestrator.Manager.Api.Plugins.Reviews;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Tasks;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
@@ -52,6 +53,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
             OmitVolumeAdvice(explanation.Next);
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
         explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];
+        explanation.Problems = ProblemsOf(manager, problem => problem.Service?.Id == service.Id);
         explanation.Autoscaling = await AutoscalingExplanation.ReadAsync(manager, state, service, http.RequestAborted);
         await Respond.JsonAsync(http, explanation, WireJson.Default.ServiceExplanationDto);
     }
@@ -101,10 +103,13 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var node = Lookups.Node(state, http.RouteText("id"));
         var usage = await UsagePlacement.ReadAsync(
             manager, state.Services.Values.Select(service => service.Spec), http.RequestAborted);
-        await Respond.JsonAsync(
-            http, ExplainMapper.Write(NodeExplanation.Of(state, node, Now, usage)),
-            WireJson.Default.NodeExplanationDto);
+        var explanation = ExplainMapper.Write(NodeExplanation.Of(state, node, Now, usage));
+        explanation.Problems = ProblemsOf(manager, problem => problem.Node?.Id == node.Id);
+        await Respond.JsonAsync(http, explanation, WireJson.Default.NodeExplanationDto);
     }
+
+    private static IReadOnlyList<ProblemDto>? ProblemsOf(ManagerContext manager, Func<Problem, bool> concerns) =>
+        ProblemView.Of(manager, concerns) is [_, ..] problems ? problems : null;
 
     private async Task PlanServiceAsync(HttpContext http)
     {

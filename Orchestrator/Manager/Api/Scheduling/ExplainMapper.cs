@@ -5,6 +5,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
+using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 

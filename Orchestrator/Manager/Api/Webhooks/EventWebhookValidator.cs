@@ -19,7 +19,9 @@ internal static class EventWebhookValidator
     {
         SpecValidator.Name(hook.Name);
         Target(hook);
-        if (hook.Events.IsEmpty)
+        if (hook.Heartbeat is { } interval)
+            Heartbeat(hook, interval);
+        else if (hook.Events.IsEmpty)
             throw ApiException.Bad("Events: at least one is required, such as task.failed or service.*, or * for all");
         if (hook.Events.Length > MostPatterns || hook.Filters.Length > MostPatterns)
             throw ApiException.Bad($"Events, Filters: more than the limit of {MostPatterns} of each");
@@ -32,6 +34,17 @@ internal static class EventWebhookValidator
         if (hook.Target == HookTarget.Http && !SigningSecret.IsOne(hook.Secret))
             throw ApiException.Bad("Secret: expected whsec_ followed by a base64-encoded key of 24 to 64 bytes. To "
                 + "generate one: echo \"whsec_$(openssl rand -base64 32)\"");
+    }
+
+    private static void Heartbeat(Hook hook, TimeSpan interval)
+    {
+        if (interval < TimeSpan.FromSeconds(1) || interval > TimeSpan.FromDays(1))
+            throw ApiException.Bad("Heartbeat: expected an interval from 1s to 24h");
+        if (hook.Target != HookTarget.Http)
+            throw ApiException.Bad("Heartbeat: requires an https:// or http:// URL, and the payload cloudevents");
+        if (!hook.Events.IsEmpty || !hook.Filters.IsEmpty)
+            throw ApiException.Bad("Heartbeat: a monitor would take an event for a heartbeat: create a second webhook "
+                + "for the events and filters");
     }
 
     private static void Target(Hook hook)

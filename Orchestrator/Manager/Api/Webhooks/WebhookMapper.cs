@@ -20,6 +20,7 @@ internal static class WebhookMapper
         AllowsLocal = dto.AllowLocal ?? false,
         Progress = new HookProgress { Done = EventPlace.Behind(state.Index) },
         Target = TargetOf(dto),
+        Heartbeat = dto.Heartbeat is { } interval ? TimeSpan.FromTicks(interval / TimeSpan.NanosecondsPerTick) : null,
         Nats = dto.Nats is { } nats ? Read(nats) : TargetOf(dto) == HookTarget.Nats ? new NatsSettings() : null,
     };
 
@@ -47,8 +48,8 @@ internal static class WebhookMapper
         Spec = new()
         {
             Name = hook.Name,
-            // The path of a Slack URL is its only credential.
-            Url = hook.Target == HookTarget.Slack
+            // The path of a Slack URL or a monitor's URL is its only credential.
+            Url = hook.Target == HookTarget.Slack || hook.Heartbeat is not null
                 ? $"{new Uri(hook.Url).GetLeftPart(UriPartial.Authority)}/…"
                 : hook.Url,
             Events = hook.Events,
@@ -56,6 +57,7 @@ internal static class WebhookMapper
             AllowLocal = hook.AllowsLocal ? true : null,
             Payload = hook.Target == HookTarget.Slack ? SlackPayload : null,
             Nats = hook.Nats is { } nats ? Write(nats) : null,
+            Heartbeat = hook.Heartbeat is { } interval ? Wire.Nanoseconds(interval) : null,
         },
         Done = Text(hook.Progress.Done),
         Problem = Waiting(hook.Progress).MaxBy(one => one.LastTry) is { } last

@@ -92,6 +92,7 @@ internal sealed partial class ImageLoop(
             .Concat(state.Nodes.Values.Where(node => node.IsReady).SelectMany(
                 node => PeerImage.RequestedBy(node.Description),
                 (node, request) => new Job(node.Id, request.Image, request.Service)))
+            .Concat(ImageCatalog.Spares(state).Select(need => new Job(need.Node, need.Image) { IsSpare = true }))
             .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
@@ -213,6 +214,9 @@ internal sealed partial class ImageLoop(
     {
         public bool IsCopy => Image.Length > 0;
 
-        public TimeSpan Pause => IsCopy ? CopyPause : CollectionPause;
+        /// <summary>No task waits for the copy.</summary>
+        public bool IsSpare { get; init; }
+
+        public TimeSpan Pause => IsCopy && !IsSpare ? CopyPause : CollectionPause;
     }
 }

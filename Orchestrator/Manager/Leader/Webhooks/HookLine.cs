@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Plugins;
-using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
@@ -25,11 +24,11 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
     /// <summary>After a write that failed.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
+    private readonly HookChannel _channel = new(context);
     private Hook? _hook;
     private EventLog? _seen;
     private HookProbing _probing;
     private bool _isUnwritten;
-    private NatsPublisher? _nats;
 
     /// <summary>When there is something to do although nothing happens; null: never.</summary>
     public DateTimeOffset? Due { get; private set; }
@@ -46,7 +45,7 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
             (_hook, _probing, _isUnwritten) = (stored, HookProbing.Resuming(stored.Progress), false);
         _seen = state.Events;
         _probing = _probing with { FollowsRejection = false };
-        var plan = new HookPlan(state.Events, FilterOf(stored));
+        var plan = new HookPlan(state.Events, HookChannel.FilterOf(stored));
         var begin = context.Time.GetTimestamp();
         for (var sent = 0; ; sent++)
         {
@@ -66,21 +65,11 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
     }
 
     /// <summary>Not during a turn.</summary>
-    public ValueTask DisposeAsync() => _nats?.DisposeAsync() ?? ValueTask.CompletedTask;
-
-    private Task<HookAnswer> DeliverAsync(Hook hook, ClusterEvent one, ClusterId cluster, CancellationToken ct) =>
-        hook.Target switch
-        {
-            HookTarget.Http => context.Sender.SendAsync(hook, HookMessage.Of(one, cluster), ct),
-            HookTarget.Slack => context.Sender.SendAsync(hook, SlackMessage.Of(one), ct),
-            // A hook's URL and settings never change.
-            HookTarget.Nats => (_nats ??= new(hook, context.Sender, context.Time)).PublishAsync(one, cluster, ct),
-            HookTarget.Plugin => EventSink.SendAsync(context, hook.PluginName, HookMessage.Of(one, cluster), ct),
-        };
+    public ValueTask DisposeAsync() => _channel.DisposeAsync();
 
     private async Task SendAsync(HookPlan plan, HookSend send, ClusterId cluster, CancellationToken ct)
     {
-        var answer = await DeliverAsync(_hook!, send.Event, cluster, ct);
+        var answer = await _channel.SendAsync(_hook!, send.Event, cluster, ct);
         var now = context.Time.GetUtcNow();
         _probing = _probing.After(send, answer, now);
         var progress = plan.After(_hook!.Progress, send, answer, now, context.Chance.Next());
@@ -101,12 +90,5 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
         {
             Due = context.Time.GetUtcNow() + Pause;
         }
-    }
-
-    private static Func<ClusterEvent, bool> FilterOf(Hook hook)
-    {
-        var filter = new EventFilter(FilterSet.OfPairs(hook.Filters), tasks: true);
-        return one => hook.Events.Any(pattern => EventPattern.Fits(pattern, one))
-            && (hook.Filters.IsEmpty || filter.Fits(EventMapper.Write(one)));
     }
 }

@@ -10,11 +10,12 @@ internal sealed record HookMessage(string Id, byte[] Body)
 {
     public const string ContentType = "application/cloudevents+json";
 
-    public static HookMessage Of(ClusterEvent one, ClusterId cluster)
+    /// <param name="id">by default the event's cursor</param>
+    public static HookMessage Of(ClusterEvent one, ClusterId cluster, string? id = null)
     {
         var isGap = one.Type == EventMapper.Daemon;
         var data = isGap ? EventMapper.Gap(one.At) : EventMapper.Write(one);
-        var id = isGap ? $"until-{one.Place}" : $"{one.Place}";
+        id ??= isGap ? $"until-{one.Place}" : $"{one.Place}";
         return new HookMessage(id, JsonSerializer.SerializeToUtf8Bytes(new CloudEventDto
         {
             Id = id,

@@ -5,6 +5,7 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
+using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
@@ -24,6 +25,12 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
     // Connections are kept and used again: one that was allowed must not serve who is not.
     private readonly HttpMessageInvoker _outside = Open(name => OutsideAsync(name, managers));
     private readonly HttpMessageInvoker _anywhere = Open(name => Dns.GetHostAddressesAsync(name));
+
+    public static HookSender ForGroup(RaftNode node, TimeProvider time) => new(
+        () => node.Status.Membership.Members
+            .Select(member => IPEndPoint.TryParse(member.Address, out var known) ? known.Address : null)
+            .OfType<IPAddress>(),
+        time);
 
     public async Task<HookAnswer> SendAsync(Hook hook, HookMessage message, CancellationToken ct)
     {

@@ -16,9 +16,12 @@ internal static class GatewayRequests
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 
     /// <returns>null if the request is to be forwarded</returns>
-    public static ValueTask<LocalReply?> AdmitAsync(Exchange exchange, ProxyTable table, HeldRequests held)
+    public static ValueTask<LocalReply?> AdmitAsync(
+        Exchange exchange, ProxyTable table, HealthEndpoint health, HeldRequests held)
     {
-        var reply = GatewayAddress.CheckHealth(exchange, table.HasRoutes) ?? Admit(exchange, table);
+        if (health.IsCheck(exchange, table))
+            return health.RespondAsync(table);
+        var reply = Admit(exchange, table);
         return reply is null && exchange.Route!.Rules.RequiresLogin ? AuthenticateAsync(exchange, held) : new(reply);
     }
 

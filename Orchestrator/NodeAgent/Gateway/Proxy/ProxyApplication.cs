@@ -33,7 +33,7 @@ internal sealed class ProxyApplication(
         var table = state.Table;
         var reply = RequestValidation.Check(context) ?? (context.Connection.Kind == ListenerKind.Mesh
             ? MeshRequests.Admit(context, table)
-            : await GatewayRequests.AdmitAsync(context, table, forwarder.Held));
+            : await GatewayRequests.AdmitAsync(context, table, state.Health, forwarder.Held));
         if (reply is null && context.Route is { Policy.Compresses: true })
             await _compressor.Value.RunAsync(context, ForwardAsync);
         else
@@ -49,6 +49,8 @@ internal sealed class ProxyApplication(
         if (context.Upstream is { } upstream)
         {
             upstream.Counters.Count(context);
+            if (context is { Route: { } route, Attempts: > 0 } && context.Status != LocalReply.ClientLeft.Status)
+                upstream.Failures.Record(route.Spec, context.Status >= StatusCodes.Status500InternalServerError);
             if (upstream.Service.Http.LogsRequests)
                 log?.Add(context);
         }

@@ -12,6 +12,8 @@ internal sealed class ProxyState(string instance, TimeProvider time)
 
     public ProxyTable Table => _table;
 
+    public HealthEndpoint Health { get; } = new(time);
+
     public bool IsDraining
     {
         get => _isDraining;
@@ -41,6 +43,8 @@ internal sealed class ProxyState(string instance, TimeProvider time)
         {
             Instance = instance,
             IsDraining = IsDraining,
+            AwaitsLoadBalancer = Health.AwaitsLoadBalancer,
+            FailingRoutes = [.. table.Upstreams.Values.SelectMany(upstream => upstream.Failures.Failing)],
             Problems = [.. table.Certificates.Problems],
             Requests = [.. upstreams.SelectMany(upstream => upstream.Counters.Requests())],
             Attempts = [.. upstreams.SelectMany(upstream => upstream.Counters.Attempts())],

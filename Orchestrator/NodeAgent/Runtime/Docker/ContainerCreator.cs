@@ -25,6 +25,8 @@ internal sealed partial class ContainerCreator(
 
     public EngineNetworks Networks { get; } = new(client, cluster, log);
 
+    public LogRotation Logs { get; } = new(client, cluster);
+
     public VolumeSubpaths Subpaths { get; } = VolumeSubpaths.Of(cluster);
 
     public async Task<string> CreateAsync(RuntimeTask task, CancellationToken ct)
@@ -123,6 +125,7 @@ internal sealed partial class ContainerCreator(
 
     private async Task<string> CreateNowAsync(CreateContainerParameters body, CancellationToken ct)
     {
+        await Logs.ApplyAsync(body, ct);
         var created = await client.AskAsync(
             (docker, token) => docker.Containers.CreateContainerAsync(body, token), Patience, ct);
         foreach (var warning in created.Warnings ?? [])

@@ -213,7 +213,15 @@ public sealed class DockerRuntime(
     public Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct) =>
         _shutdown.HasEndedAsync(ended, ct);
 
-    public IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct) => _events.WatchAsync(ct);
+    public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
+    {
+        await foreach (var hint in _events.WatchAsync(ct))
+        {
+            if (hint.ContainerId is null)
+                _creator.Logs.ForgetEngine();
+            yield return hint;
+        }
+    }
 
     public async IAsyncEnumerable<LogLine> LogsAsync(
         ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
@@ -318,6 +326,7 @@ public sealed class DockerRuntime(
         _hostMemory = info.MemTotal;
         _shutdown.NoteLiveRestore(info.LiveRestoreEnabled);
         images?.NoteEngine(info);
+        _creator.Logs.NoteEngine(info);
         return info;
     }
 

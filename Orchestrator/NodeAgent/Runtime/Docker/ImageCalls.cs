@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Docker.DotNet.Models;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
@@ -40,7 +41,11 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
     {
         var containers = await client.AskAsync(
             (docker, token) => docker.Containers.ListContainersAsync(new() { All = true }, token), DiskTimeout, ct);
-        return [.. containers.Select(container => container.ImageID)];
+        return
+        [
+            .. containers.Where(container => container.Labels?.ContainsKey(LabelNames.Inert) != true)
+                .Select(container => container.ImageID),
+        ];
     }
 
     public Task TagAsync(string id, string tag, CancellationToken ct)

@@ -17,6 +17,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     private static readonly TimeSpan RejectionLifetime = TimeSpan.FromSeconds(10);
 
     private readonly ImageCalls _engine = new(client, time);
+    private readonly ImagePins _pins = new(client);
     private readonly ImageLedger _ledger = new(ledgerPath, log);
     private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
 
@@ -180,6 +181,16 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         return new ImageReply { Removed = [.. removed], Error = string.Join("; ", errors.Take(5)) };
     }
 
+    public Task RefreshAsync(CancellationToken ct) => ReconcileAsync(_engine.ListAsync, ct);
+
+    public Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct)
+    {
+        var names = needed.Where(PushedReference.IsPushed).Select(PushedReference.InEngine)
+            .ToHashSet(StringComparer.Ordinal);
+        return _pins.KeepAsync(
+            () => _ledger.Entries.Where(entry => names.Contains(entry.Name)).Select(entry => entry.Id), ct);
+    }
+
     internal void NoteEngine(SystemInfoResponse info)
     {
         _usesContainerd = (info.DriverStatus ?? []).Any(pair => pair.Contains("io.containerd.snapshotter.v1"));
@@ -199,7 +210,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
             .ToHashSet(StringComparer.Ordinal);
-        _ledger.Forget(before.Where(entry => !present.Contains(entry.Pushed.Length > 0 ? entry.Name : entry.Id)));
+        _ledger.Forget(before.Where(entry => !present.Contains(entry.Id)));
+        var untagged = before.Where(entry => entry.Pushed.Length > 0 && !present.Contains(entry.Name));
+        foreach (var name in untagged.Select(entry => entry.Name).Distinct())
+            await FindOrForgetAsync(name, ct);
         return listed;
     }
 
@@ -332,10 +346,18 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         if (!_ledger.Entries.Where(entry => entry.Name == unused.Entries[0].Name && entry.Id == unused.Entries[0].Id)
             .SequenceEqual(unused.Entries))
             return false; // pushed again in the meantime
-        foreach (var name in unused.Names)
-            await _engine.RemoveAsync(name, ct);
-        _ledger.Forget(unused.Entries);
+        if (unused.Entries[0].Pushed.Length > 0)
+            await _pins.WithoutPinAsync(unused.Entries[0].Id, RemoveAsync, ct);
+        else
+            await RemoveAsync();
         return true;
+
+        async Task RemoveAsync()
+        {
+            foreach (var name in unused.Names)
+                await _engine.RemoveAsync(name, ct);
+            _ledger.Forget(unused.Entries);
+        }
     }
 
     /// <summary>Forgets a missing image, so that the managers learn that this node lacks it.</summary>
@@ -344,8 +366,21 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var before = _ledger.Entries;
         if (await _engine.FindAsync(name, ct) is { } found)
             return found;
+        if (await RestoreNameAsync(name, ct) is { } restored)
+            return restored;
         _ledger.Forget(before.Where(entry => entry.Name == name));
         return null;
+    }
+
+    /// <summary>A prune removes all but one of the names of an image that it spares.</summary>
+    private async Task<ImageInspectResponse?> RestoreNameAsync(string name, CancellationToken ct)
+    {
+        using var turn = await _repositories.EnterAsync(RepositoryOf(name), ct);
+        if (_ledger.Entries.FindLast(entry => entry.Name == name && entry.Pushed.Length > 0) is not { } known
+            || !await _pins.IsPinnedAsync(known.Id, ct) || await _engine.FindAsync(known.Id, ct) is null)
+            return null;
+        await _engine.TagAsync(known.Id, name, ct);
+        return await _engine.FindAsync(name, ct);
     }
 
     /// <summary>Finds the image under any name that it was pushed with.</summary>

@@ -26,6 +26,7 @@ internal sealed class ProxyTable
         TrustedProxies = new AddressRanges(config.Settings.TrustedProxies);
         ProxyProtocolPeers = new AddressRanges(config.Settings.ProxyProtocolPeers);
         Clients = new TaskClients(config.Networks);
+        Source = SourceOf(config);
         AcmeThumbprint = config.Settings.AcmeThumbprint;
         Placement = config.Settings.Placement;
         HasRoutes = config.Services.Any(service => !service.Http.Routes.IsEmpty);
@@ -55,6 +56,9 @@ internal sealed class ProxyTable
 
     public TaskClients Clients { get; }
 
+    /// <inheritdoc cref="ProxyConfig.SourceAddress"/>
+    public IPAddress? Source { get; }
+
     public string AcmeThumbprint { get; }
 
     public GatewayPlacement? Placement { get; }
@@ -70,7 +74,7 @@ internal sealed class ProxyTable
     /// <summary>Also updates the upstreams that both tables share.</summary>
     public ProxyTable Next(ProxyConfig config, TimeProvider time)
     {
-        var source = config.SourceAddress.Length > 0 ? IPAddress.Parse(config.SourceAddress) : null;
+        var source = SourceOf(config);
         var upstreams = new Dictionary<ServiceId, Upstream>(config.Services.Length);
         foreach (var service in config.Services)
         {
@@ -90,6 +94,9 @@ internal sealed class ProxyTable
             ? Match(Hosts.Wildcard(host) ?? (exact is null ? Hosts.Exact(DomainName.Any) : null), target)
             : match;
     }
+
+    private static IPAddress? SourceOf(ProxyConfig config) =>
+        config.SourceAddress.Length > 0 ? IPAddress.Parse(config.SourceAddress) : null;
 
     private static (GatewayRoute? Route, bool HasDotSegment) Match(PathTable? paths, string target) =>
         paths is not { HasPrefixes: true } ? (paths?.Root, false)

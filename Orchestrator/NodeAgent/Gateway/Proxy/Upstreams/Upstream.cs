@@ -26,6 +26,8 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
 
     public UpstreamCounters Counters { get; } = new(service.Id);
 
+    public RouteFailures Failures { get; } = new(time);
+
     public ServiceLoad Load => new()
     {
         Service = _service.Id, InFlight = Volatile.Read(ref _active), Admitted = Interlocked.Read(ref _admitted),
@@ -56,6 +58,9 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
         if (!next.Tasks.IsEmpty && _outage.IsCancellationRequested)
             _outage = new CancellationTokenSource();
         var before = _pool;
+        if (next.Tasks.Any(task => before.Find(task, source)?.Spec.HttpPort != task.HttpPort)
+            || !next.Http.Routes.SequenceEqual(_service.Http.Routes))
+            Failures.Clear(); // they say nothing about a new task or port
 
         // A request that finds no task must find the hold policy: it is set before the pool, and removed after it.
         if (next.Http.Hold is not null)

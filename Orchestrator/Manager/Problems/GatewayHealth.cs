@@ -2,9 +2,8 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Api.Services;
 
-namespace Orchestrator.Manager.Api.Gateway;
+namespace Orchestrator.Manager.Problems;
 
 /// <summary>Whether the gateway's nodes accept requests. Each kind of route examines the nodes once. Pure.</summary>
 internal sealed class GatewayHealth
@@ -23,6 +22,8 @@ internal sealed class GatewayHealth
     }
 
     public GatewayPlacement Placement { get; }
+
+    public bool HasNodes => _nodes.Length > 0;
 
     /// <summary>A CA fetches HTTP-01 challenges only from port 80.</summary>
     public static RouteProblem? ChallengeProblem(StateSnapshot state)
@@ -56,9 +57,9 @@ internal sealed class GatewayHealth
             return null;
         var isServed = problems.Count(problem => !problem.MayServe) < _nodes.Length;
         var causes = problems.GroupBy(problem => problem.Cause, problem => problem.Node.Description.Hostname)
-            .Select(same => $"on {DomainDiagnosis.Names([.. same])}: {same.Key}");
+            .Select(same => $"on {RouteProblems.Names([.. same])}: {same.Key}");
         return new(isServed ? RouteDto.PartlyServed : RouteDto.NotServed,
-            $"the gateway has a problem {DomainDiagnosis.Names([.. causes])}", Remedy, isServed);
+            $"the gateway has a problem {RouteProblems.Names([.. causes])}", Remedy, isServed);
     }
 
     private NodeProblem? ProblemOf(Node node, RouteNeeds needs)

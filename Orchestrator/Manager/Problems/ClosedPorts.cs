@@ -1,7 +1,7 @@
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
 
-namespace Orchestrator.Manager.Api.Services;
+namespace Orchestrator.Manager.Problems;
 
 /// <summary>A node on which a port that is published on every node leads to no task.</summary>
 /// <param name="Why">what the node says</param>

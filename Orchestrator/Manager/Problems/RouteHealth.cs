@@ -1,12 +1,14 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
 
-namespace Orchestrator.Manager.Api.Gateway;
+namespace Orchestrator.Manager.Problems;
 
 /// <param name="Status">a constant of <see cref="RouteDto"/></param>
 /// <param name="IsServed">the route still works</param>
@@ -21,6 +23,9 @@ internal sealed record RouteProblem(string Status, string Cause, string Remedy, 
 /// <summary>Whether the routes of a service can serve requests, as far as the state shows it. Pure.</summary>
 internal sealed class RouteHealth
 {
+    /// <summary>For each table of nodes: by route, the nodes that report it as failing.</summary>
+    private static readonly ConditionalWeakTable<SortedMap<Node>, ILookup<string, string>> FailingNodes = [];
+
     private readonly StateSnapshot _state;
     private readonly Service _service;
     private readonly DateTimeOffset _now;
@@ -72,9 +77,10 @@ internal sealed class RouteHealth
         if (_state.IsIdle(_service))
             return null;
         if (ReadyTasksOf(route) > 0)
-            return route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec)
+            return (route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec)
                 ? OfExposedPort()
-                : OfDeclaredPort(route);
+                : OfDeclaredPort(route))
+                ?? OfRequests(route);
         if (_ready.Length == 0 && HasTasksWithoutNetwork())
             return new(RouteDto.NoReadyTask, "the tasks were started by an older version of swarmnet, and are not on "
                 + "the ingress network", $"replace them with swarmnet service update --force {Name}");
@@ -119,6 +125,19 @@ internal sealed class RouteHealth
                 ? $"the certificate expires at {Text(status.ExpiresAt)} and has not been renewed{error}"
                 : $"the certificate could not be obtained{error}", remedy, isServed),
         };
+    }
+
+    private RouteProblem? OfRequests(HttpRoute route)
+    {
+        var reports = FailingNodes.GetValue(_state.Nodes, static nodes => nodes.Values.Where(node => node.IsReady)
+            .SelectMany(node => node.Description.Networking?.FailingRoutes ?? [], (node, name) => (node, name))
+            .ToLookup(pair => pair.name, pair => pair.node.Description.Hostname));
+        string[] hosts = [.. reports[GatewayOptions.NameOf(route)]];
+        return hosts.Length == 0 ? null : new(
+            RouteDto.Failing, $"the latest requests through {RouteProblems.Names(hosts)} have all failed with 5xx",
+            $"see swarmnet service logs {Name}" + (_service.PreviousRevision is null
+                ? ""
+                : $"; to undo the last update, run swarmnet service rollback {Name}"));
     }
 
     /// <summary>A version that did not know the label stored it without moving the tasks.</summary>

@@ -1,4 +1,4 @@
-namespace Orchestrator.Manager.Api;
+namespace Orchestrator.Manager.Clustering;
 
 /// <summary>The group that the managers form.</summary>
 public interface IManagerGroup

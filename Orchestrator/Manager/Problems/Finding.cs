@@ -1,4 +1,4 @@
-namespace Orchestrator.Manager.Api.Doctor;
+namespace Orchestrator.Manager.Problems;
 
 public enum Severity
 {

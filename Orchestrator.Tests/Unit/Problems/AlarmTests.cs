@@ -1,0 +1,97 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Leader.Webhooks;
+using Orchestrator.Manager.Problems;
+using Orchestrator.Tests.Support.CommandLine;
+
+namespace Orchestrator.Tests.Unit.Problems;
+
+/// <summary>The signals that do not depend on the event history.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class AlarmTests
+{
+    private readonly FakeTimeProvider _clock = new();
+    private ApiHost _host = null!;
+    private HookReceiver _receiver = null!;
+    private HookSender _sender = null!;
+
+    private HookContext Context => new(_host.Store, _host.Proposer, _sender, _clock);
+
+    private string[] Received => [.. _receiver.Events.Select(one => (string)one.Json["type"]!)];
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _host = await ApiHost.StartManagerAsync();
+        _receiver = await HookReceiver.StartAsync();
+        _sender = new HookSender(() => [], TimeProvider.System);
+    }
+
+    [TearDown]
+    public async Task StopAsync()
+    {
+        _sender.Dispose();
+        await _receiver.DisposeAsync();
+        await _host.DisposeAsync();
+    }
+
+    [Test]
+    public async Task One_surviving_manager_reports_the_loss_of_quorum_and_its_end()
+    {
+        Assert.That((await CreateAsync("--event", "problem.*")).ExitCode, Is.Zero);
+        QuorumAlarm[] alarms = [new(Context, _host.Group, new("m1")), new(Context, _host.Group, new("m2"))];
+        GroupMember[] members = [.. Enumerable.Range(1, 5).Select(number => FakeGroup.Member($"m{number}", number <= 2))];
+        _host.Group.Status = FakeGroup.Of(null, members);
+        await StepAsync(TimeSpan.Zero);
+        await StepAsync(QuorumAlarm.Delay / 2);
+        Assert.That(_receiver.Tries, Is.Zero);
+
+        _receiver.IsDown = true;
+        await StepAsync(QuorumAlarm.Delay);
+        _receiver.IsDown = false;
+        await StepAsync(QuorumAlarm.Delay);
+        await StepAsync(QuorumAlarm.Delay);
+        _host.Group.Status = FakeGroup.Of("m1", members);
+        await StepAsync(TimeSpan.Zero);
+        await StepAsync(TimeSpan.Zero);
+        Assert.That(Received, Is.EqualTo(["swarmnet.problem.open", "swarmnet.problem.resolve"]));
+        Assert.That(_receiver.Events.Select(one => one.Id), Is.Unique);
+
+        async Task StepAsync(TimeSpan after)
+        {
+            _clock.Advance(after);
+            foreach (var alarm in alarms)
+                await alarm.StepAsync(default);
+        }
+    }
+
+    [Test]
+    public async Task The_heartbeat_stops_without_a_quorum()
+    {
+        Assert.That((await CreateAsync("--heartbeat", "1m")).ExitCode, Is.Zero);
+        using var end = new CancellationTokenSource();
+        var loop = new HeartbeatLoop(Context, NullLogger.Instance).RunAsync(end.Token);
+        await _clock.UntilTimerAsync(TimeSpan.FromMinutes(1));
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        await _clock.UntilTimerAsync(TimeSpan.FromMinutes(1));
+        _host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.Overloaded, "no quorum");
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        await _clock.UntilTimerAsync(TimeSpan.FromSeconds(10));
+        await end.CancelAsync();
+        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Assert.That(Received, Is.EqualTo(["swarmnet.cluster.heartbeat", "swarmnet.cluster.heartbeat"]));
+    }
+
+    [TestCase("from 1s to 24h", "--heartbeat", "10ms")]
+    [TestCase("a second webhook", "--heartbeat", "1m", "--event", "*")]
+    [TestCase("payload cloudevents", "--heartbeat", "1m", "--payload", "slack")]
+    public async Task A_heartbeat_that_could_mislead_its_monitor_is_refused(string message, params string[] options) =>
+        Assert.That((await CreateAsync(options)).Error, Does.Contain(message));
+
+    private Task<CliOutcome> CreateAsync(params string[] options) => CliRun.RunAsync(
+    [
+        "-H", _host.Address.Replace("http", "tcp", StringComparison.Ordinal), "webhook", "create", "--allow-local",
+        "--url", _receiver.Url, .. options, "hook",
+    ]);
+}

@@ -1,0 +1,225 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Problems;
+
+namespace Orchestrator.Tests.Unit.Problems;
+
+/// <summary>The list of problems and its events, on a control plane whose clock the test drives.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ProblemTests
+{
+    private readonly ControlPlane _plane = new();
+    private ProblemAnnouncer _announcer = new();
+    private GroupStatus _group = new();
+
+    [SetUp]
+    public void SetUp()
+    {
+        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        _plane.AddCluster();
+        _plane.AddNode("n1");
+        _plane.AddNode("n2");
+    }
+
+    private string[] Ids => [.. List().Select(problem => problem.Id)];
+
+    private string[] Events
+    {
+        get
+        {
+            var events = new List<string>();
+            for (var one = _plane.State.Events.FirstBehind(EventPlace.Beginning); one is not null;
+                one = _plane.State.Events.FirstBehind(one.Place))
+                if (one.Type == ProblemEvents.Type)
+                    events.Add($"{one.Action} {one.Subject}");
+            return [.. events];
+        }
+    }
+
+    [Test]
+    public void A_slow_start_an_update_and_a_drain_send_nothing()
+    {
+        var web = _plane.AddService("web", 2);
+        Pass(seconds: 300, runsAgents: false);
+        Pass(10);
+        _plane.UpdateService(web, spec => spec, template: true);
+        Pass(seconds: 300, runsAgents: false);
+        Pass(60);
+        Assert.That(_plane.Running(web).Select(task => task.NodeId), Is.Unique);
+        _plane.ChangeNode("n2", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        Pass(60);
+        _plane.SetNodeState("n2", NodeState.Down);
+        Pass(120);
+        Assert.That(_plane.Running(web), Has.Length.EqualTo(2));
+        Assert.That(Events, Is.Empty);
+    }
+
+    [Test]
+    public void A_start_that_never_ends_is_a_problem()
+    {
+        _plane.AddService("web", 1);
+        Pass((int)ServiceProblems.StartLimit.TotalSeconds + 50, runsAgents: false);
+        Assert.That(Events, Is.EqualTo(["open service/web"]));
+    }
+
+    [Test]
+    public void A_problem_is_listed_at_once_announced_once_and_resolved_by_the_next_leader()
+    {
+        _plane.AddService("db", 1, spec => spec with
+        {
+            Template = spec.Template with { Placement = new() { Constraints = ["node.labels.disk==ssd"] } },
+        });
+        Pass(1);
+        Assert.That((Ids, Events), Is.EqualTo((new[] { "service/db" }, Array.Empty<string>())));
+        Assert.That(List().Single().Finding.Fix, Does.Contain("--label-add disk=ssd"));
+        Pass(50);
+        _announcer = new();
+        Pass(100);
+        _plane.ChangeNode("n1", node => node with { Spec = node.Spec with { Labels = StringMap.Empty.Add("disk", "ssd") } });
+        _announcer = new();
+        Pass(20);
+        Assert.That(Events, Is.EqualTo(["open service/db", "resolve service/db"]));
+    }
+
+    [Test]
+    public void A_crash_loop_is_one_problem_although_its_tasks_run_in_between()
+    {
+        var web = _plane.AddService("web", 1);
+        for (var round = 0; round < 60; round++)
+        {
+            Pass(5);
+            foreach (var task in _plane.Running(web))
+                _plane.Report(task, TaskState.Failed, "exit 1");
+        }
+        Assert.That(Events, Is.EqualTo(["open service/web"]));
+    }
+
+    [Test]
+    public void A_single_crash_and_a_short_absence_send_nothing()
+    {
+        var web = _plane.AddService("web", 1);
+        Pass(5);
+        _plane.Report(_plane.Running(web).Single(), TaskState.Failed, "exit 1");
+        _plane.SetNodeState("n2", NodeState.Down);
+        Pass(30);
+        _plane.SetNodeState("n2", NodeState.Ready);
+        Pass(120);
+        Assert.That(Events, Is.Empty);
+    }
+
+    [Test]
+    public void A_service_that_was_meant_to_end_has_no_problem([Values] bool succeeds)
+    {
+        var once = _plane.AddService("once", 1, spec => spec with
+        {
+            Template = spec.Template with { Restart = new() { Condition = RestartCondition.None } },
+        });
+        Pass(1);
+        _plane.Report(_plane.Running(once).Single(), succeeds ? TaskState.Complete : TaskState.Failed);
+        Pass(1);
+        Assert.That(Ids, Has.Length.EqualTo(succeeds ? 0 : 1));
+    }
+
+    [Test]
+    public void A_warning_that_becomes_critical_is_announced_again()
+    {
+        Label(LabelNames.DiskPressure, true);
+        Pass(60);
+        for (var round = 0; round < 3; round++)
+        {
+            Label(LabelNames.DiskFull, true);
+            Pass(1);
+            Label(LabelNames.DiskFull, false);
+            Pass(60);
+        }
+        Label(LabelNames.DiskPressure, false);
+        Pass(20);
+        Assert.That(Events, Is.EqualTo(["open disk/n1", "open disk/n1", "resolve disk/n1"]));
+    }
+
+    [TestCase("memory")]
+    [TestCase("network")]
+    [TestCase("proxy")]
+    [TestCase("ports")]
+    public void A_condition_that_a_node_reports_lasts_as_long_as_the_report(string kind)
+    {
+        _plane.AddNetwork("net");
+        var healthy = _plane.State.Node(new("n1"))!.Description;
+        _plane.ChangeNode("n1", node => node with
+        {
+            Description = kind switch
+            {
+                "memory" => healthy.WithMemoryPressure("low"),
+                "network" => healthy with { Networking = new() { Error = "nft is missing" } },
+                "proxy" => healthy with { Networking = new() { ProxyError = "it exits" } },
+                _ => healthy with { Networking = new() { TakenPorts = ["tcp/80 nginx (812)"] } },
+            },
+        });
+        Pass(120);
+        _plane.ChangeNode("n1", node => node with { Description = healthy });
+        Pass(20);
+        Assert.That(Events, Is.EqualTo([$"open {kind}/n1", $"resolve {kind}/n1"]));
+    }
+
+    [TestCase(true, true, 0)]
+    [TestCase(false, true, 1)]
+    [TestCase(true, false, 1)]
+    public void A_manager_that_cannot_vote_is_a_problem(bool isReachable, bool votes, int problems)
+    {
+        _plane.ChangeNode("n2", node => node with { Spec = node.Spec with { Role = NodeRole.Manager } });
+        _group = FakeGroup.Of("n1", FakeGroup.Member("n1"), FakeGroup.Member("n2", isReachable, votes), FakeGroup.Member("n3"));
+        Assert.That(Ids, Is.EqualTo(Enumerable.Repeat("manager/n2", problems)));
+    }
+
+    [TestCase(75, false)]
+    [TestCase(77, true)]
+    [TestCase(103, true)]
+    [TestCase(105, false)]
+    public void A_token_is_a_problem_around_its_expiry(int day, bool isProblem)
+    {
+        var token = new UserCredential
+        {
+            Id = "t", Digest = "", Kind = CredentialKind.Token, CreatedAt = _plane.Now, ExpiresAt = _plane.Now.AddDays(90),
+        };
+        _plane.Apply(Change.Create(new User { Id = "u", Name = "ci", Credentials = [token] }));
+        _plane.Advance(TimeSpan.FromDays(day));
+        Assert.That(Ids, Has.Length.EqualTo(isProblem ? 1 : 0));
+    }
+
+    [Test]
+    public void Replicas_on_one_node_are_a_problem_only_if_another_could_run_them()
+    {
+        _plane.ChangeNode("n2", node => node with { Spec = node.Spec with { Availability = Availability.Pause } });
+        _plane.AddService("web", 2);
+        Pass(1);
+        Assert.That(Ids, Is.Empty);
+        _plane.ChangeNode("n2", node => node with { Spec = new() });
+        Assert.That(Ids, Is.EqualTo(["placement/web"]));
+    }
+
+    private ImmutableArray<Problem> List() => ClusterProblems.Of(_plane.State, _group, _plane.Now);
+
+    private void Label(string name, bool isSet) => _plane.ChangeNode("n1", node => node with
+    {
+        Description = node.Description with
+        {
+            EngineLabels = isSet ? node.Description.EngineLabels.Add(name, "low") : node.Description.EngineLabels.Remove(name),
+        },
+    });
+
+    private void Pass(int seconds, bool runsAgents = true)
+    {
+        for (var second = 0; second < seconds; second++)
+        {
+            if (runsAgents)
+                _plane.Converge();
+            else
+                _plane.Settle();
+            if (_announcer.Decide(_plane.State, List(), _plane.Now).Changes is { IsEmpty: false } changes)
+                _plane.Propose(new Transaction { Changes = changes, At = _plane.Now });
+            _plane.Advance(TimeSpan.FromSeconds(1));
+        }
+    }
+}

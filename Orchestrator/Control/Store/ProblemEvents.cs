@@ -1,0 +1,25 @@
+using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>The events of problems. Every version must derive the same events from a log entry.</summary>
+internal static class ProblemEvents
+{
+    public const string Type = "problem";
+    public const string Open = "open";
+    public const string Resolve = "resolve";
+    public const string Cause = "cause";
+    public const string Fix = "fix";
+
+    public static EventRule Rule { get; } = new([Open, Resolve], Emit);
+
+    public static Attributes OfResolved(Attributes opened) => opened.Remove(Cause).Remove(Fix);
+
+    private static void Emit(EventBatch batch, Change change)
+    {
+        if (change.Value is OpenProblem opened)
+            batch.Add(Table.Problems, Open, change.Key, opened.Attributes);
+        else if (batch.Before.All(StoredKinds.Problems).GetValueOrDefault(change.Key) is { } resolved)
+            batch.Add(Table.Problems, Resolve, change.Key, OfResolved(resolved.Attributes));
+    }
+}

@@ -1,0 +1,25 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>A problem that was announced with an event. The row lets the next leader announce only its end.</summary>
+[MessagePackObject]
+public sealed record OpenProblem : IStoreObject
+{
+    /// <summary><c>KIND/SUBJECT</c></summary>
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>Never reverts, so that a problem is announced at most twice.</summary>
+    [Key(2)] public bool IsCritical { get; init; }
+
+    /// <summary>Of its event.</summary>
+    [Key(3)] public ImmutableSortedDictionary<string, string> Attributes { get; init; } = StringMap.Empty;
+
+    public string Key => Id;
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}

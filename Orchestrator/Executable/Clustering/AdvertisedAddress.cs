@@ -1,0 +1,51 @@
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Security.Cryptography.X509Certificates;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Executable.Clustering;
+
+/// <summary>
+/// Checks a manager's advertised address. An address that the host lacks may be outdated, belong to the original of a
+/// clone, or be forwarded by NAT.
+/// </summary>
+internal static class AdvertisedAddress
+{
+    private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(2);
+
+    /// <summary>Call it before this host listens: NAT may lead back to it.</summary>
+    /// <param name="address"><c>ip:port</c></param>
+    public static async Task<bool> IsServedElsewhereAsync(string address, LiveIdentity identity, TimeProvider time) =>
+        Foreign(address) is { } foreign && await ReachesNodeAsync(foreign, identity, time, CancellationToken.None);
+
+    /// <summary>The host lacks the address, and does not reach itself there.</summary>
+    public static async Task<bool> IsLostAsync(
+        string address, LiveIdentity identity, TimeProvider time, CancellationToken ct) =>
+        Foreign(address) is { } foreign && !await ReachesNodeAsync(foreign, identity, time, ct);
+
+    /// <returns>null if the address is one of this host's</returns>
+    private static IPEndPoint? Foreign(string address) =>
+        IPEndPoint.TryParse(address, out var parsed) && !IPAddress.IsLoopback(parsed.Address)
+        && !NetworkInterface.GetAllNetworkInterfaces().SelectMany(card => card.GetIPProperties().UnicastAddresses)
+            .Any(own => own.Address.Equals(parsed.Address))
+            ? parsed
+            : null;
+
+    private static async Task<bool> ReachesNodeAsync(
+        IPEndPoint address, LiveIdentity identity, TimeProvider time, CancellationToken ct)
+    {
+        using var limit = new CancellationTokenSource(ConnectLimit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            await using var stream = await ClusterConnector.ForNode(identity, time)
+                .ConnectAsync(new DnsEndPoint(address.Address.ToString(), address.Port), either.Token);
+            return PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2)?.NodeId == identity.Current.NodeId;
+        }
+        catch (Exception e) when (e is PeerException or OperationCanceledException && !ct.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+}

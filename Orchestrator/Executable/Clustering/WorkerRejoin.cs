@@ -1,0 +1,73 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Security;
+using Orchestrator.Executable.Composition;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.NodeAgent.Clustering;
+
+namespace Orchestrator.Executable.Clustering;
+
+/// <summary>
+/// The host's side of <see cref="Rejoining"/>, for a worker whose certificate has expired or whose managers have moved.
+/// </summary>
+internal sealed class WorkerRejoin(HostContext context, ILogger logger)
+{
+    private readonly string _formerPath = Path.Combine(context.Options.DataDirectory, "expired-identity");
+
+    /// <summary>Gets a new certificate for a worker that has not left. Its tasks keep running.</summary>
+    /// <exception cref="ApiException">the host is connected, or cannot be the same node</exception>
+    public async Task<NodeIdentity> RenewAsync(RunningNode member, JoinCommand command, CancellationToken ct)
+    {
+        var former = member.Identity.Current;
+        var isOwnToken = JoinToken.TryParse(command.JoinToken, out var token, out _) && former.Roots.Any(token.IsFor);
+        if (member is not { State.Manager: false, Agent.SessionFailure.IsClone: false }
+            || !(isOwnToken || HasExpired(former)))
+            throw NodeRefusals.AlreadyMember();
+
+        var host = new JoiningHost(context.Options.Hostname, command.Availability) { Former = former, IsMember = true };
+        NodeIdentity renewed;
+        try
+        {
+            renewed = await ClusterJoin.RunAsync(command, host, context, ct);
+        }
+        catch (ApiException refusal)
+        {
+            throw NodeRefusals.AlreadyMember($"It cannot rejoin: {refusal.Message}");
+        }
+        if (renewed.NodeId == former.NodeId)
+            return renewed;
+        await new JoinRollback(new LiveIdentity(renewed), command.RemoteAddresses, context, logger).DisposeAsync();
+        throw NodeRefusals.AlreadyMember("It can rejoin as the same node once the managers are upgraded.");
+    }
+
+    /// <summary>A worker with an expired certificate cannot tell the managers that it leaves, so its node stays.
+    /// </summary>
+    public void KeepIfExpired(RunningNode leaving)
+    {
+        if (!leaving.State.Manager && HasExpired(leaving.Identity.Current))
+            new IdentityDirectory(DataPaths.Create(_formerPath)).Save(leaving.Identity.Current);
+    }
+
+    /// <returns>null unless the host left with an expired certificate</returns>
+    public NodeIdentity? LoadExpired()
+    {
+        try
+        {
+            return Directory.Exists(_formerPath) ? new IdentityDirectory(_formerPath).Load() : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    public void ForgetExpired()
+    {
+        if (Directory.Exists(_formerPath))
+            Directory.Delete(_formerPath, recursive: true);
+    }
+
+    private bool HasExpired(NodeIdentity identity) => identity.Validity.NotAfter <= context.Now;
+}

@@ -1,0 +1,83 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Backups;
+using Orchestrator.Manager.Api.Gateway;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Plugins;
+using Orchestrator.Manager.Api.Volumes;
+using Orchestrator.Manager.Api.Volumes.Paths;
+using Orchestrator.Manager.Problems;
+
+namespace Orchestrator.Manager.Api.Doctor;
+
+/// <summary>The checks of this host, the cluster's problems, and advice on its configuration.</summary>
+internal sealed class DoctorEndpoints(ApiContext context)
+{
+    private const int MaxOfKind = 20;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/doctor", DiagnoseAsync).AnswersAlways().Requires(Verb.Read, "diagnosis");
+        routes.MapGet("/swarmnet/v1/problems", ListProblemsAsync).Requires(Verb.Read, "service");
+    }
+
+    private Task ListProblemsAsync(HttpContext http) => Respond.JsonAsync(
+        http, ProblemView.Of(context.RequireManager(http), _ => true), WireJson.Default.IReadOnlyListProblemDto);
+
+    private async Task DiagnoseAsync(HttpContext http)
+    {
+        var facts = await context.Node.ExamineAsync(http.RequestAborted);
+        var findings = Diagnosis.Of(facts).Select(FindingMapper.Write).ToList();
+        if (context.Manager is { } manager)
+        {
+            findings.AddRange(ProblemsOf(manager, facts));
+            // The checks of domains repeat the problems of routes and certificates.
+            var known = findings.Select(finding => finding.What).ToHashSet(StringComparer.Ordinal);
+            var advice = await AdviceAsync(manager, http.RequestAborted);
+            findings.AddRange(advice.Where(finding => !known.Contains(finding.What)).Select(FindingMapper.Write));
+        }
+        var ofPlugins = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
+        findings.AddRange(ofPlugins.Select(FindingMapper.Write));
+        await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
+    }
+
+    private static IEnumerable<FindingDto> ProblemsOf(ManagerContext manager, HostFacts facts)
+    {
+        var problems = ClusterProblems.Of(manager.Store.Current, manager.Group.Status, manager.Time.GetUtcNow());
+        foreach (var kind in problems.Where(problem => !IsCheckedLocally(problem, facts)).GroupBy(one => one.KindName))
+        {
+            foreach (var problem in kind.Take(MaxOfKind))
+                yield return FindingMapper.Write(problem.Finding) with { Problem = problem.Id };
+            if (kind.Skip(MaxOfKind).FirstOrDefault() is { Finding: var omitted })
+                yield return FindingMapper.Write(new Finding(omitted.Severity, omitted.Check,
+                    $"there are {kind.Count()} problems of the kind {kind.Key}",
+                    $"only the first {MaxOfKind} are listed", "solve these first, or see the web UI"));
+        }
+    }
+
+    /// <summary>The host's own finding is newer than its report to the leader.</summary>
+    private static bool IsCheckedLocally(Problem problem, HostFacts facts) => problem.Kind switch
+    {
+        ProblemKind.Quorum => facts.Group is not null,
+        _ when problem.Node?.Id != facts.Node.NodeId => false,
+        ProblemKind.Engine or ProblemKind.Memory => true,
+        ProblemKind.Disk => problem.IsCritical,
+        ProblemKind.Network => facts.Networks is not null,
+        _ => false,
+    };
+
+    private static async Task<IEnumerable<Finding>> AdviceAsync(ManagerContext manager, CancellationToken ct)
+    {
+        var state = manager.Store.Current;
+        return
+        [
+            .. HeartbeatDiagnosis.Of(state.Cluster), .. NetworkDiagnosis.Of(state), .. VolumeDiagnosis.Of(state),
+            .. PathDiagnosis.Of(state), .. LabelDiagnosis.Of(state), .. ImageVolumeDiagnosis.Of(state),
+            .. CaDiagnosis.OfRotation(state), .. await BackupDiagnosis.RunAsync(manager, state, ct),
+            .. await DomainDiagnosis.RunAsync(manager, state, state.Services.Values, ct),
+        ];
+    }
+}

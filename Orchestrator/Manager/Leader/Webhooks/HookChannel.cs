@@ -1,0 +1,29 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Events;
+
+namespace Orchestrator.Manager.Leader.Webhooks;
+
+/// <summary>Sends single events to the receiver of one webhook, in its format.</summary>
+internal sealed class HookChannel(HookContext context) : IAsyncDisposable
+{
+    private NatsPublisher? _nats;
+
+    public static Func<ClusterEvent, bool> FilterOf(Hook hook)
+    {
+        var filter = new EventFilter(FilterSet.OfPairs(hook.Filters), tasks: true);
+        return one => hook.Events.Any(pattern => EventPattern.Fits(pattern, one))
+            && (hook.Filters.IsEmpty || filter.Fits(EventMapper.Write(one)));
+    }
+
+    public Task<HookAnswer> SendAsync(Hook hook, ClusterEvent one, ClusterId cluster, CancellationToken ct) =>
+        hook.Target switch
+        {
+            HookTarget.Http => context.Sender.SendAsync(hook, HookMessage.Of(one, cluster), ct),
+            HookTarget.Slack => context.Sender.SendAsync(hook, SlackMessage.Of(one), ct),
+            // A hook's URL and settings never change.
+            HookTarget.Nats => (_nats ??= new(hook, context.Sender, context.Time)).PublishAsync(one, cluster, ct),
+            HookTarget.Plugin => EventSink.SendAsync(context, hook.PluginName, HookMessage.Of(one, cluster), ct),
+        };
+
+    public ValueTask DisposeAsync() => _nats?.DisposeAsync() ?? ValueTask.CompletedTask;
+}

@@ -1,0 +1,27 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Clustering;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>The one list of problems, for events, <c>doctor</c>, <c>explain</c>, the web UI and the metrics. Pure.
+/// </summary>
+internal static class ClusterProblems
+{
+    /// <returns>critical ones first</returns>
+    public static ImmutableArray<Problem> Of(StateSnapshot state, GroupStatus group, DateTimeOffset now)
+    {
+        state = state.Unscoped;
+        IEnumerable<Problem>[] parts =
+        [
+            NodeProblems.Of(state, group), new ServiceProblems(state, now).All(), RolloutProblems.Of(state, now),
+            RouteProblems.Of(state, now), ImageProblems.Of(state), CredentialProblems.Of(state, now),
+            CredentialProblems.OfCa(state, now), BackupProblems.Of(state, now),
+        ];
+        return
+        [
+            .. parts.SelectMany(part => part).OrderByDescending(problem => problem.IsCritical)
+                .ThenBy(problem => problem.Kind).ThenBy(problem => problem.Subject, StringComparer.Ordinal)
+                .DistinctBy(problem => problem.Id),
+        ];
+    }
+}

@@ -1,0 +1,17 @@
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>Describes a node that is short of disk space.</summary>
+internal static class DiskDiagnosis
+{
+    private const string Remedy = "free disk space on the node (swarmnet image prune, docker system df), or ";
+
+    /// <returns>null without a reason</returns>
+    public static Finding? Full(string node, string? reason) => string.IsNullOrEmpty(reason)
+        ? null
+        : new(Severity.Error, "disk", $"the disk of {node} is full: {reason}",
+            "the node takes no new tasks; its own tasks continue", $"{Remedy}lower its --min-free-disk");
+
+    public static Finding AlmostFull(string node, string reason) => new(
+        Severity.Warn, "disk", $"the disk of {node} will soon be full: {reason}",
+        "removing unneeded images has not freed enough space", $"{Remedy}enlarge the disk");
+}

@@ -1,0 +1,109 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Clustering;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>The problems of hosts and managers. Pure.</summary>
+internal static class NodeProblems
+{
+    private const int MaxPorts = 10;
+
+    public static IEnumerable<Problem> Of(StateSnapshot state, GroupStatus group)
+    {
+        if (group.Margin < 0)
+            yield return OfQuorum(state, group);
+        var usesNetworks = UsesNetworks(state);
+        foreach (var node in state.Nodes.Values)
+        {
+            if (node.CloneAddress.Length > 0)
+                yield return OfClone(node);
+            foreach (var problem in node.IsReady ? OfReady(node, group) : OfAbsent(node, group))
+                yield return problem;
+            if (usesNetworks && node is { IsReady: true, Description.Networking: { } networking })
+                foreach (var problem in OfNetworking(node, networking))
+                    yield return problem;
+        }
+    }
+
+    /// <summary>As this manager sees it, which may be the one that is cut off.</summary>
+    public static Problem OfQuorum(StateSnapshot state, GroupStatus group)
+    {
+        var missing = group.Members.Where(member => member is { Votes: true, IsReachable: false })
+            .Select(member => state.Node(member.Node)?.Description.Hostname ?? member.Address).ToArray();
+        return new(ProblemKind.Quorum, "cluster", new(Severity.Error, "quorum",
+            $"the quorum is lost: {group.ReachableVoters} of {group.Voters} managers are reachable, and none is the "
+            + $"leader{(missing.Length > 0 ? $" (unreachable: {string.Join(", ", missing)})" : "")}",
+            "nothing can be changed, and failed tasks are not replaced; running tasks keep running",
+            "start the other managers, and run swarmnet doctor on each; if they are lost for good, run swarmnet init "
+            + "--force-new-cluster on one manager"));
+    }
+
+    private static Problem OfClone(Node node) => Problem.Of(ProblemKind.Clone, node, new(Severity.Warn, "nodes",
+        $"the host at {node.CloneAddress} is a clone of node {node.Description.Hostname}",
+        "it connects with the same identity, and is refused",
+        $"on the host at {node.CloneAddress}, run swarmnet leave --force")) with { MayBeTransient = false };
+
+    /// <summary>A worker that has left, or was drained for maintenance, is not missed.</summary>
+    private static IEnumerable<Problem> OfAbsent(Node node, GroupStatus group)
+    {
+        var isManager = group.MemberOf(node.Id) is not null;
+        if (!isManager && (node.Status.HasLeft || node.Spec.Availability == Availability.Drain))
+            yield break;
+        var name = node.Description.Hostname;
+        var margin = isManager && group.Margin == 0 ? "; the quorum is lost if another manager fails" : "";
+        var finding = new Finding(Severity.Warn, "nodes", $"node {name} is {(node.IsDown ? "down" : "not connected")}",
+            (node.Status.Message.Length > 0 ? node.Status.Message : "it has no session with the leader") + margin,
+            "start the host, run systemctl start swarmnet and swarmnet doctor on it; if it is lost for good, run "
+            + $"swarmnet node replace {name}");
+        yield return Problem.Of(ProblemKind.Node, node, finding) with { IsCritical = true };
+    }
+
+    private static IEnumerable<Problem> OfReady(Node node, GroupStatus group)
+    {
+        var (name, labels) = (node.Description.Hostname, node.Description.EngineLabels);
+        if (node.Spec.Role == NodeRole.Manager && group.Margin >= 0
+            && group.MemberOf(node.Id) is not { Votes: true, IsReachable: true } and var member)
+            yield return Problem.Of(ProblemKind.Manager, node, new(Severity.Warn, "managers",
+                $"manager {name} cannot vote",
+                member is { IsReachable: false } ? $"it is unreachable: {member.Problem}" : "it lacks the Raft log",
+                $"run swarmnet doctor on it; to do without it, run swarmnet node demote {name}"));
+        if (node.Description.RuntimeError is { Length: > 0 } error)
+            yield return Problem.Of(ProblemKind.Engine, node, new(Severity.Warn, "engine",
+                $"node {name} cannot run tasks", error, "on that host, run systemctl start docker")) with
+            {
+                IsCritical = true,
+            };
+        if (DiskDiagnosis.Full($"node {name}", labels.GetValueOrDefault(LabelNames.DiskFull)) is { } full)
+            yield return Problem.Of(ProblemKind.Disk, node, full) with { MayBeTransient = false };
+        else if (labels.TryGetValue(LabelNames.DiskPressure, out var shortage))
+            yield return Problem.Of(ProblemKind.Disk, node, DiskDiagnosis.AlmostFull($"node {name}", shortage));
+        if (MemoryDiagnosis.Of($"node {name}", MemoryPressure.Of(node)) is { } pressure)
+            yield return Problem.Of(ProblemKind.Memory, node, pressure);
+    }
+
+    /// <summary>In a cluster that uses networks.</summary>
+    private static IEnumerable<Problem> OfNetworking(Node node, NodeNetworking networking)
+    {
+        var name = node.Description.Hostname;
+        if (networking.Error.Length > 0)
+            yield return Problem.Of(ProblemKind.Network, node, new(Severity.Error, "networks",
+                $"networking is unavailable on node {name}: {networking.Error}",
+                "the node gets no tasks that use a network, and its published ports reach no tasks",
+                "fix the reported problem on the node"));
+        if (networking.ProxyError.Length > 0)
+            yield return Problem.Of(ProblemKind.Proxy, node, new(Severity.Error, "networks",
+                $"the proxy on node {name} has a problem: {networking.ProxyError}",
+                "requests for domains may fail on that node, and calls from its tasks may bypass the mesh",
+                "read the daemon's log on that node"));
+        if (!networking.TakenPorts.IsEmpty)
+            yield return Problem.Of(ProblemKind.Ports, node, new(Severity.Warn, "ports",
+                $"published ports that are not forwarded to tasks on node {name}: "
+                + string.Join(", ", networking.TakenPorts.Take(MaxPorts)),
+                "connections to these ports on that node reach another program, or fail",
+                "stop the program that uses the port on that node, or publish another port"));
+    }
+
+    public static bool UsesNetworks(StateSnapshot state) => state.Networks.Values.Any(network => !network.Spec.Ingress)
+        || state.Services.Values.Any(service => !service.IngressPorts.IsEmpty) || RouteIndex.HasRoutes(state);
+}

@@ -1,0 +1,64 @@
+namespace Orchestrator.Manager.Problems;
+
+internal enum ProblemKind
+{
+    Quorum,
+    Manager,
+    Node,
+    Clone,
+    Engine,
+    Disk,
+    Memory,
+    Network,
+    Proxy,
+    Ports,
+    Service,
+    OutOfMemory,
+    GracePeriod,
+    Update,
+    Deployment,
+    Job,
+    Placement,
+    Image,
+    Route,
+    Certificate,
+    Ca,
+    Credential,
+    Backup,
+}
+
+/// <summary>Something in the cluster that needs a person.</summary>
+/// <param name="Subject">with the kind, identifies the problem for as long as it lasts</param>
+/// <param name="Finding">its severity decides the exit code of <c>doctor</c></param>
+internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding)
+{
+    public string Id => $"{KindName}/{Subject}";
+
+    public string KindName => Kind switch
+    {
+        ProblemKind.OutOfMemory => "out-of-memory",
+        ProblemKind.GracePeriod => "grace-period",
+        _ => Kind.ToString().ToLowerInvariant(),
+    };
+
+    /// <summary>Something does not work now, rather than being at risk.</summary>
+    public bool IsCritical { get; init; } = Finding.Severity == Severity.Error;
+
+    public string SeverityName => IsCritical ? "critical" : "warning";
+
+    /// <summary>It also appears briefly in normal operation, such as during a reboot.</summary>
+    public bool MayBeTransient { get; init; } = true;
+
+    /// <summary>The stored name; null for a problem of the whole cluster.</summary>
+    public string? Namespace { get; init; }
+
+    public Service? Service { get; init; }
+
+    public Node? Node { get; init; }
+
+    public static Problem Of(ProblemKind kind, Node node, Finding finding) =>
+        new(kind, node.Key, finding) { Node = node };
+
+    public static Problem Of(ProblemKind kind, Service service, Finding finding) =>
+        new(kind, service.UniqueName!, finding) { Service = service, Namespace = service.Namespace };
+}

@@ -1,0 +1,82 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>
+/// Decides when a problem is announced as open or resolved. It remembers only since when it has seen each one, so a new
+/// leader starts the delays again.
+/// </summary>
+internal sealed class ProblemAnnouncer
+{
+    /// <summary>Outlasts a restart of a task, a daemon or a quick host.</summary>
+    public static readonly TimeSpan OpenDelay = TimeSpan.FromSeconds(45);
+
+    /// <summary>A problem that returns within this time is the same one, as between the runs of a crashing task.
+    /// </summary>
+    public static readonly TimeSpan ResolveDelay = TimeSpan.FromSeconds(15);
+
+    private const int MaxChanges = 100;
+    private const int MaxTextLength = 600;
+
+    private readonly Dictionary<string, Sighting> _sightings = new(StringComparer.Ordinal);
+
+    /// <returns>the changes to the stored problems, and when a delay ends</returns>
+    public (ImmutableArray<Change> Changes, DateTimeOffset? Due) Decide(
+        StateSnapshot state, ImmutableArray<Problem> problems, DateTimeOffset now)
+    {
+        var stored = state.All(StoredKinds.Problems);
+        var (changes, delays) = (new List<Change>(), new List<DateTimeOffset>());
+        foreach (var problem in problems)
+        {
+            var open = stored.GetValueOrDefault(problem.Id);
+            var isNews = open is null || (problem.IsCritical && !open.IsCritical);
+            var since = isNews ? _sightings.GetValueOrDefault(problem.Id)?.NewsSince ?? now : (DateTimeOffset?)null;
+            _sightings[problem.Id] = new Sighting(since, GoneSince: null);
+            if (since is null)
+                continue;
+            var due = since.Value + (problem.MayBeTransient ? OpenDelay : TimeSpan.Zero);
+            if (due > now)
+                delays.Add(due);
+            else if (open is null)
+                changes.Add(Change.Create(RowOf(problem, ObjectMeta.New(now))));
+            else
+                changes.Add(Change.Update(RowOf(problem, open.Meta.Touched(now))));
+        }
+        foreach (var id in _sightings.Keys.Union(stored.Keys).Except(problems.Select(problem => problem.Id)).ToList())
+        {
+            var sighting = _sightings.GetValueOrDefault(id) ?? new Sighting(null, null);
+            var goneSince = sighting.GoneSince ?? now;
+            _sightings[id] = sighting with { GoneSince = goneSince };
+            if (goneSince + ResolveDelay > now)
+                delays.Add(goneSince + ResolveDelay);
+            else if (stored.GetValueOrDefault(id) is { } resolved)
+                changes.Add(Change.Delete(resolved));
+            else
+                _sightings.Remove(id);
+        }
+        return ([.. changes.Take(MaxChanges)], delays.Count > 0 ? delays.Min() : null);
+    }
+
+    public static ImmutableSortedDictionary<string, string> AttributesOf(Problem problem)
+    {
+        (string Name, string? Value)[] attributes =
+        [
+            ("name", problem.Finding.What), ("kind", problem.KindName),
+            ("severity", problem.SeverityName),
+            (ProblemEvents.Cause, problem.Finding.Why), (ProblemEvents.Fix, problem.Finding.Fix.Replace("\n", "; ")),
+            ("service", problem.Service?.Spec.Name), ("node", problem.Node?.Description.Hostname),
+            (ClusterEvent.NamespaceAttribute, problem.Namespace),
+        ];
+        return StringMap.Empty.AddRange(attributes.Where(pair => pair.Value is { Length: > 0 }).Select(pair =>
+            KeyValuePair.Create(
+                pair.Name, pair.Value!.Length > MaxTextLength ? pair.Value[..MaxTextLength] + "…" : pair.Value)));
+    }
+
+    private static OpenProblem RowOf(Problem problem, ObjectMeta meta) => new()
+    {
+        Id = problem.Id, Meta = meta, IsCritical = problem.IsCritical, Attributes = AttributesOf(problem),
+    };
+
+    /// <param name="NewsSince">since when the problem has been new, or newly critical</param>
+    private sealed record Sighting(DateTimeOffset? NewsSince, DateTimeOffset? GoneSince);
+}

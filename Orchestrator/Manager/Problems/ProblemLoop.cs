@@ -1,0 +1,42 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Clustering;
+using Orchestrator.Manager.Leader;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>Runs on the leader, and stores the problems whose events are due.</summary>
+internal sealed class ProblemLoop(
+    StateStore store, IProposer proposer, IManagerGroup group, TimeProvider time, ILogger logger)
+{
+    /// <summary>Limits the share of a core that the lists of a large, busy cluster take.</summary>
+    private const int PauseFactor = 30;
+
+    private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(2);
+
+    /// <summary>Expiry dates and the connections between managers change without a change of the state.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    private readonly ProblemAnnouncer _announcer = new();
+    private TimeSpan _cost;
+
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("problems", store, time, logger) { Debounce = Debounce }.RunAsync(StepAsync, ct);
+
+    private async Task<NextStep> StepAsync(CancellationToken ct)
+    {
+        if (_cost * PauseFactor > Debounce)
+            await Task.Delay(_cost * PauseFactor < Interval ? _cost * PauseFactor : Interval, time, ct);
+        var (state, now, start) = (store.Current, time.GetUtcNow(), time.GetTimestamp());
+        if (state.Level < Formats.Version05)
+            return new(Interval);
+        // A leader that sees no quorum is about to step down.
+        var problems = ClusterProblems.Of(state, group.Status, now).RemoveAll(one => one.Kind == ProblemKind.Quorum);
+        var (changes, due) = _announcer.Decide(state, problems, now);
+        _cost = time.GetElapsedTime(start);
+        var transaction = new Transaction { Changes = changes, At = now };
+        if (!changes.IsEmpty && !(await proposer.ProposeAsync(transaction, ct)).Accepted)
+            return NextStep.Retry;
+        return new(due - now < Interval ? due - now : Interval, static _ => true);
+    }
+}

@@ -1,0 +1,87 @@
+using Orchestrator.Control.Stacks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>Deployments, updates and jobs that have failed. Pure.</summary>
+internal static class RolloutProblems
+{
+    public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now)
+    {
+        // A deployment reports the failures of its own services.
+        var reported = new HashSet<(string Namespace, string Service)>();
+        foreach (var history in state.All(StoredKinds.StackRevisions).Values.GroupBy(one => (one.Namespace, one.Stack)))
+        {
+            var newest = history.Last();
+            if (newest.Deployment is not { } deployment)
+                continue;
+            var hasFailed = deployment.State == DeploymentState.Failed;
+            if (hasFailed)
+                yield return OfDeployment(state, newest);
+            if (hasFailed || deployment.IsActive)
+                reported.UnionWith(deployment.Services.Select(name => (newest.Namespace, name)));
+        }
+        foreach (var service in state.Services.Values)
+        {
+            if (reported.Contains((service.Namespace, service.Spec.Name))
+                && !ServiceOptions.Schedule.IsSet(service.Spec))
+                continue;
+            if ((service.Spec.Mode.IsJob ? OfJob(service) : OfUpdate(service, now)) is { } problem)
+                yield return problem;
+        }
+    }
+
+    private static Problem OfDeployment(StateSnapshot state, StackRevision revision)
+    {
+        var (stack, flag) = (revision.Stack, Namespaces.Flag(revision.Namespace));
+        var canRollBack = new StackRevisions(state.In(revision.Namespace), stack).Previous is not null;
+        var finding = new Finding(Severity.Warn, "deployments",
+            $"the deployment of stack {Namespaces.Qualify(revision.Namespace, stack)} has failed",
+            InertText.Of(revision.Deployment!.Message),
+            "correct the cause and deploy again"
+            + (canRollBack ? $", or run swarmnet stack rollback {stack}{flag}" : ""));
+        return new Problem(ProblemKind.Deployment, Namespaces.Qualify(revision.Namespace, stack), finding)
+        {
+            Namespace = revision.Namespace, MayBeTransient = false,
+        };
+    }
+
+    private static Problem? OfJob(Service service)
+    {
+        var last = service.Job?.Runs.LastOrDefault(run => run.Outcome is JobOutcome.Complete or JobOutcome.Failed);
+        if (last is not { Outcome: JobOutcome.Failed })
+            return null;
+        var arguments = ServiceProblems.ArgumentsOf(service);
+        var finding = new Finding(Severity.Warn, "jobs", $"job {ServiceProblems.NameOf(service)} has failed",
+            InertText.Of($"run {last.Number}: {last.Message}"),
+            $"see swarmnet service logs {arguments}, correct the cause, and run swarmnet service run {arguments}");
+        return Problem.Of(ProblemKind.Job, service, finding) with { MayBeTransient = false };
+    }
+
+    private static Problem? OfUpdate(Service service, DateTimeOffset now)
+    {
+        if (service.UpdateStatus is not { } update)
+            return null;
+        var (name, arguments) = (ServiceProblems.NameOf(service), ServiceProblems.ArgumentsOf(service));
+        var isAutomaticRollback = update.Reason != UpdateReason.Requested && service.PreviousRevision is null;
+        var isRecent = now - update.CompletedAt < ServiceProblems.Memory;
+        (string What, string Fix)? text = update.State switch
+        {
+            UpdateState.Paused when update.HasFailed => (
+                $"the update of service {name} has failed, and is paused",
+                $"correct the cause and update again, or run swarmnet service rollback {arguments}"),
+            UpdateState.RollbackPaused => (
+                $"the rollback of service {name} has failed, and is paused",
+                $"correct the cause, and run swarmnet service promote {arguments}"),
+            UpdateState.RollbackCompleted when isAutomaticRollback && isRecent => (
+                $"the update of service {name} has failed, and was rolled back",
+                $"see swarmnet explain service {arguments}, correct the cause, and update again"),
+            _ => null,
+        };
+        if (text is not var (what, fix))
+            return null;
+        var finding = new Finding(Severity.Warn, "deployments", what, InertText.Of(update.Message), fix);
+        return Problem.Of(ProblemKind.Update, service, finding) with { MayBeTransient = false };
+    }
+}

@@ -1,0 +1,221 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Scheduling.Rebalancing;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>The problems of the tasks of services. Pure; one instance for each list.</summary>
+internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
+{
+    /// <summary>A task may pull its image, wait for its dependencies and start for this long.</summary>
+    public static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(10);
+
+    /// <summary>A new task may fail its readiness probe for this long.</summary>
+    public static readonly TimeSpan ReadinessLimit = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a killed task remains a problem.</summary>
+    public static readonly TimeSpan Memory = TimeSpan.FromHours(1);
+
+    private const string Check = "services";
+    private const int KilledExitCode = 128 + 9;
+
+    /// <summary>Each explanation examines every node.</summary>
+    private const int MaxExplained = 20;
+
+    private Explainer? _explainer;
+    private int _explained;
+
+    public IEnumerable<Problem> All()
+    {
+        foreach (var service in state.Services.Values)
+        {
+            var tasks = state.TasksOf(service.Id).Values;
+            Problem?[] problems =
+            [
+                OfReplicas(service), OfMemory(service, tasks), OfGracePeriod(service, tasks),
+                OfPlacement(service, tasks),
+            ];
+            foreach (var problem in problems.OfType<Problem>())
+                yield return problem;
+        }
+    }
+
+    /// <summary><c>web</c>, or <c>web in namespace shop</c></summary>
+    public static string NameOf(Service service) =>
+        service.Spec.Name + (service.Namespace.Length == 0 ? "" : $" in namespace {service.Namespace}");
+
+    /// <summary>The arguments that name the service in a command.</summary>
+    public static string ArgumentsOf(Service service) => service.Spec.Name + Namespaces.Flag(service.Namespace);
+
+    private Problem? OfReplicas(Service service)
+    {
+        // The node of a global task has a problem of its own.
+        var wanted = state.TasksOf(service.Id).Values.Where(task =>
+            task.Desired <= TaskState.Complete && !(task.OnlyNode is not null && NodeFitness.IsLost(state, task)));
+        var crashLoop = wanted.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null);
+        var slots = service.Spec.Mode.IsJob ? [] : wanted.GroupBy(task => task.Place).ToList();
+        var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
+        var ready = slots.Count(slot => slot.Any(Serves));
+        var stuck = slots.Where(slot => !slot.Any(Serves)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
+        var lacksTasks = slots.Count < expected && now - service.Meta.UpdatedAt >= StartLimit
+            && !state.TasksOf(service.Id).Values.Any(VolumeHolds.HasStopped);
+        if (crashLoop is null && (ready >= expected || (stuck is null && !lacksTasks)))
+            return null;
+
+        var finding = crashLoop is not null
+            ? new Finding(Severity.Warn, Check, $"service {NameOf(service)} is in a crash loop",
+                InertText.Of(crashLoop), RepairOf(service))
+            : new Finding(Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
+                InertText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
+                stuck is null ? Explain(service) : RemedyOf(service, stuck));
+        return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = ready == 0 };
+    }
+
+    private bool Serves(ServiceTask task) => task.Status.Serves && !NodeFitness.IsLost(state, task);
+
+    /// <summary>For a task that does not serve: false if it is on its way, or was meant to stop.</summary>
+    private bool IsStuck(ServiceTask task)
+    {
+        if (task.Status.State == TaskState.Complete && Restarts.IsLast(state, task))
+            return false;
+        if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
+            return true;
+        // A backup, restore or move has limits and problems of its own.
+        if (task.Suspension is not null || task.IsIsolated || VolumeHolds.HasStopped(task)
+            || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeHeld(task)))
+            return false;
+        if (state.IsUnplaced(task) && task.Status.Error.Length > 0)
+            return true;
+        if (task.Restart is { } restart && state.Task(restart.Replaces) is { Status.State: TaskState.Complete })
+            return true;
+        var isResuming = task.Status is { IsRestarting: true, Suspension: not null };
+        if (task.Status.State == TaskState.Running && !isResuming)
+            return true;
+        var age = now - (isResuming ? task.Meta.UpdatedAt : task.Meta.CreatedAt);
+        return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit);
+    }
+
+    private bool IsAnyVolumeHeld(ServiceTask task) =>
+        state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(copy => copy.Hold is not null);
+
+    private string? CrashLoopOf(ServiceTask task)
+    {
+        if (FailingSlot.Of(state, task, now) is { Times: >= Defaults.CrashLoopFailures, Again: not null } slot)
+            return $"{state.NameOf(task)} failed {slot.Times} times in a row"
+                + (slot.Failed is { } failed ? $": {failed.Status.Error}" : "");
+        if (!FailureCauses.IsDegraded(task))
+            return null;
+        var name = FailureCauses.ContainerOf(task);
+        var restarts = task.Status.Containers.FirstOrDefault(one => one.Name == name)?.Restarts ?? task.Status.Restarts;
+        return restarts >= Defaults.CrashLoopFailures
+            ? $"a container of {state.NameOf(task)} was restarted {restarts} times: {task.Status.Error}"
+            : null;
+    }
+
+    private string CauseOf(ServiceTask task)
+    {
+        var name = state.NameOf(task);
+        if (NodeFitness.IsLost(state, task))
+            return $"the node of {name} is down";
+        if (task.Status.Error.Length > 0)
+            return $"{name}: {task.Status.Error}";
+        var before = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
+        if (before is { Status.Error.Length: > 0 })
+            return $"{name}: {before.Status.Error}";
+        if (before is { Status.State: TaskState.Complete })
+            return $"{name} exits with code 0, and is restarted";
+        return StartGate.ReasonToWait(state, state.Service(task.ServiceId)!) is { } reason
+            ? $"{name}: {reason}"
+            : $"{name} is still {task.Status.CurrentState.Word()}";
+    }
+
+    private string RemedyOf(Service service, ServiceTask task)
+    {
+        if (NodeFitness.IsLost(state, task))
+            return "start that node, or replace it with swarmnet node replace";
+        if (Restarts.IsLast(state, task))
+            return $"{Explain(service)}; to start it again, run swarmnet service update --force {ArgumentsOf(service)}";
+        if (!state.IsUnplaced(task) || _explained++ >= MaxExplained)
+            return RepairOf(service);
+        _explainer ??= new Explainer(state, now);
+        var refusals = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Refusals;
+        // The volume's node explains more than all the others, which merely lack the volume.
+        var refusal = refusals.OrderBy(one => one.Filter == "volumes").SelectMany(one => one.Shown).FirstOrDefault();
+        return refusal is null
+            ? Explain(service)
+            : $"for node {refusal.Node.Description.Hostname}, {refusal.Remedy}; {Explain(service)}";
+    }
+
+    private static string Explain(Service service) => $"see swarmnet explain service {ArgumentsOf(service)}";
+
+    private static string RepairOf(Service service) =>
+        $"see the task's last output: swarmnet explain service {ArgumentsOf(service)}"
+        + (service.PreviousRevision is null
+            ? ""
+            : $"\nto undo the last update, run swarmnet service rollback {ArgumentsOf(service)}");
+
+    private Problem? OfMemory(Service service, IEnumerable<ServiceTask> tasks)
+    {
+        var resources = service.Spec.Template.Resources;
+        var killed = tasks.FirstOrDefault(task => OutOfMemoryAt(task) > now - Memory
+            && MemoryOf(state.SpecOf(task).Template.Resources) == MemoryOf(resources));
+        if (killed is null)
+            return null;
+        var limit = MemoryOf(resources).Limit;
+        var finding = new Finding(Severity.Warn, Check,
+            $"a task of service {NameOf(service)} was killed for lack of memory",
+            limit > 0
+                ? $"{state.NameOf(killed)} has a limit of {Amounts.OfBytes(limit)}"
+                : $"the node of {state.NameOf(killed)} ran out of memory",
+            limit > 0
+                ? $"run swarmnet service update --limit-memory {2 * (limit >> 20)}m {ArgumentsOf(service)}"
+                : "see swarmnet top -A, and set --reserve-memory and --limit-memory for the largest services");
+        return Problem.Of(ProblemKind.OutOfMemory, service, finding) with { MayBeTransient = false };
+
+        static DateTimeOffset? OutOfMemoryAt(ServiceTask task) =>
+            task.Status.OutOfMemoryAt ?? (task.Status.Details.IsOutOfMemory ? task.Meta.UpdatedAt : null);
+
+        static (long Limit, long Reservation) MemoryOf(ResourceRequirements? resources) =>
+            (resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0);
+    }
+
+    private Problem? OfGracePeriod(Service service, IEnumerable<ServiceTask> tasks)
+    {
+        var container = service.Spec.Template.Container;
+        var grace = container.StopGracePeriod ?? Defaults.StopGracePeriod;
+        var stopped = tasks.Where(task => task.Status is { State: TaskState.Shutdown, Container.ExitCode: not null })
+            .MaxBy(task => task.Meta.UpdatedAt);
+        if (stopped?.Status.Container!.ExitCode != KilledExitCode || now - stopped.Meta.UpdatedAt >= Memory
+            || grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9"
+            || StopOf(state.SpecOf(stopped).Template.Container) != StopOf(container))
+            return null;
+        var init = container.Init == true ? "" : " --init";
+        var finding = new Finding(Severity.Warn, Check,
+            $"a task of service {NameOf(service)} was killed at the end of its stop grace period",
+            $"{state.NameOf(stopped)} did not exit within {grace.TotalSeconds:0} s, so it may have lost work",
+            "make the program exit on its stop signal, or run swarmnet service update"
+            + $"{init} --stop-grace-period {Math.Max(60, 2 * grace.TotalSeconds):0}s {ArgumentsOf(service)}");
+        return Problem.Of(ProblemKind.GracePeriod, service, finding) with { MayBeTransient = false };
+
+        static (TimeSpan?, string, bool?) StopOf(ContainerSpec spec) =>
+            (spec.StopGracePeriod, spec.StopSignal, spec.Init);
+    }
+
+    /// <summary>Only if the fix would move a task.</summary>
+    private Problem? OfPlacement(Service service, IEnumerable<ServiceTask> tasks)
+    {
+        if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2
+            || tasks.Where(task => task.Desired <= TaskState.Complete).Select(task => task.NodeId).Distinct().Take(2)
+                .ToList() is not [{ } only]
+            || MoveObstacle.Of(state, service, withLocalData: false) is not null
+            || Rebalancer.Plan(state, new RebalanceScope([service], int.MaxValue, WithLocalData: false), now).Moves
+                .IsEmpty)
+            return null;
+        return Problem.Of(ProblemKind.Placement, service, new(Severity.Warn, Check,
+            $"all replicas of service {NameOf(service)} run on node {state.Node(only)?.Description.Hostname}",
+            "the service is unavailable if that node fails", $"run swarmnet rebalance {ArgumentsOf(service)}"));
+    }
+}

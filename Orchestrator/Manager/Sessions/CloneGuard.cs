@@ -1,0 +1,66 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>
+/// Refuses a second host with the identity of a connected node, such as a server that was started from its snapshot.
+/// A host with a new address differs from a clone in that its earlier session falls silent.
+/// </summary>
+internal sealed class CloneGuard(SessionsContext context)
+{
+    /// <summary>A clone that has not connected for this long is gone. Agents retry at least every 12 s.</summary>
+    private static readonly TimeSpan Expiry = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<(NodeId Node, string Address), Attempts> _refused = new();
+    private readonly DateTimeOffset _startedAt = context.Sessions.Now;
+
+    /// <summary>A recorded clone stays refused while the original restarts, or looks for a new leader.</summary>
+    /// <param name="address">from which the request comes</param>
+    /// <exception cref="RefusedException">another host is that node</exception>
+    public async Task RequireOriginalAsync(NodeId node, string address, CancellationToken ct)
+    {
+        var isRecorded = address.Length > 0 && context.State.Node(node)?.CloneAddress == address;
+        var hasRival = context.Sessions.Find(node) is { Closed.IsCompleted: false } session
+            && session.Address != address && !context.IsSilent(node);
+        if (!isRecorded && !hasRival)
+            return;
+        var now = context.Sessions.Now;
+        var attempts = _refused.AddOrUpdate(
+            (node, address), new Attempts(now, now), (_, old) => old with { Last = now });
+        // A heartbeat that was under way at the first attempt proves nothing.
+        var isProven = context.Sessions.LastSeen.GetValueOrDefault(node.Value).At
+            > attempts.First + (context.State.SilenceLimits.Heartbeat / 2);
+        if (!isRecorded && isProven && context.State.Level >= Formats.Version05)
+            await context.Nodes.ChangeAsync(
+                node, row => row.CloneAddress.Length == 0 ? row with { CloneAddress = address } : null, ct);
+        throw new RefusedException(StatusCodes.Status409Conflict,
+            $"another host is connected as node {node}, so this host is probably a clone");
+    }
+
+    /// <summary>Clears the records of the clones that no longer connect.</summary>
+    public async Task ForgetGoneAsync(CancellationToken ct)
+    {
+        var oldest = context.Sessions.Now - Expiry;
+        foreach (var expired in _refused.Where(pair => pair.Value.Last < oldest))
+            _refused.TryRemove(expired);
+        if (_startedAt > oldest)
+            return;
+        try
+        {
+            foreach (var node in context.State.Nodes.Values.Where(IsGone))
+                await context.Nodes.ChangeAsync(
+                    node.Id, row => IsGone(row) ? row with { CloneAddress = "" } : null, ct);
+        }
+        catch (ProposalException)
+        {
+            // The next call retries.
+        }
+
+        bool IsGone(Node node) => node.CloneAddress.Length > 0 && !_refused.ContainsKey((node.Id, node.CloneAddress));
+    }
+
+    private sealed record Attempts(DateTimeOffset First, DateTimeOffset Last);
+}

@@ -1,0 +1,35 @@
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
+
+/// <summary>Counts the consecutive server errors of each route of one service.</summary>
+internal sealed class RouteFailures(TimeProvider time)
+{
+    private const int Threshold = 5;
+
+    /// <summary>Without further requests, nothing would ever show that the route works again.</summary>
+    private static readonly TimeSpan Expiry = TimeSpan.FromMinutes(10);
+
+    private ImmutableDictionary<string, Streak> _streaks = ImmutableDictionary<string, Streak>.Empty;
+
+    /// <inheritdoc cref="ProxyReport.FailingRoutes"/>
+    public IEnumerable<string> Failing =>
+        Volatile.Read(ref _streaks).Where(pair => pair.Value.Count >= Threshold && IsRecent(pair.Value))
+            .Select(pair => pair.Key);
+
+    public void Record(HttpRoute route, bool hasFailed)
+    {
+        if (hasFailed)
+            ImmutableInterlocked.AddOrUpdate(
+                ref _streaks, GatewayOptions.NameOf(route), _ => new Streak(1, time.GetTimestamp()),
+                (_, last) => new Streak(IsRecent(last) ? Math.Min(Threshold, last.Count + 1) : 1, time.GetTimestamp()));
+        else if (!Volatile.Read(ref _streaks).IsEmpty)
+            ImmutableInterlocked.TryRemove(ref _streaks, GatewayOptions.NameOf(route), out _);
+    }
+
+    public void Clear() => Volatile.Write(ref _streaks, ImmutableDictionary<string, Streak>.Empty);
+
+    private bool IsRecent(Streak streak) => time.GetElapsedTime(streak.LastAt) < Expiry;
+
+    private sealed record Streak(int Count, long LastAt);
+}

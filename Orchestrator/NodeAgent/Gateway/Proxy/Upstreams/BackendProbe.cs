@@ -1,0 +1,84 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
+using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+/// <summary>A site, which is a service with a domain, is gone if none of its tasks accepts a connection.</summary>
+/// <param name="IsRemoteOneGone">a site is gone whose tasks were all on other nodes</param>
+internal readonly record struct SiteReachability(bool AreAllGone, bool IsRemoteOneGone);
+
+/// <summary>Connects to the tasks of a configuration that may be outdated.</summary>
+internal sealed class BackendProbe(TimeProvider time)
+{
+    /// <summary>Allows one retransmission of a lost SYN.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1.5);
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _lock = new();
+    private Task<SiteReachability>? _running;
+    private SiteReachability? _last;
+    private ProxyTable? _table;
+    private long _startedAt;
+
+    /// <summary>Waits only for the first result of a table, so that a health check does not time out.</summary>
+    public ValueTask<SiteReachability> ReadAsync(ProxyTable table)
+    {
+        lock (_lock)
+        {
+            if (!ReferenceEquals(table, _table))
+                (_table, _running, _last) = (table, null, null);
+            if (_running is { IsCompletedSuccessfully: true })
+                _last = _running.Result;
+            if (_running is null || (_running.IsCompleted && time.GetElapsedTime(_startedAt) >= Interval))
+                (_startedAt, _running) = (time.GetTimestamp(), ProbeAsync(table));
+            return _last is { } last ? new(last) : new(_running);
+        }
+    }
+
+    private async Task<SiteReachability> ProbeAsync(ProxyTable table)
+    {
+        var sites = table.Upstreams.Values.Select(upstream => upstream.Service)
+            .Where(service => !service.Http.Routes.IsEmpty && !service.Tasks.IsEmpty).ToArray();
+        var results = await Task.WhenAll(sites.Select(site => IsReachableAsync(site, table.Source)));
+        var gone = sites.Where((_, index) => !results[index]).ToArray();
+        return new SiteReachability(
+            AreAllGone: gone.Length > 0 && gone.Length == sites.Length,
+            IsRemoteOneGone: gone.Any(site => site.Tasks.All(task => task.IsRemote)));
+    }
+
+    private async Task<bool> IsReachableAsync(ProxyService site, IPAddress? source)
+    {
+        using var limit = new CancellationTokenSource(ConnectTimeout, time);
+        var isReachable = false;
+        await foreach (var attempt in Task.WhenEach(
+            site.Tasks.Select(task => AcceptsAsync(site, task, source, limit.Token))))
+        {
+            isReachable |= await attempt;
+            if (isReachable)
+                await limit.CancelAsync();
+        }
+        return isReachable;
+    }
+
+    private static async Task<bool> AcceptsAsync(
+        ProxyService site, ProxyTask task, IPAddress? source, CancellationToken ct)
+    {
+        var port = task.Targets.Select(target => target.Port).Concat(site.Http.Routes.Select(route => route.Port))
+            .Append(task.HttpPort).FirstOrDefault(number => number > 0);
+        if (port == 0 || task.IsSuspended)
+            return true; // a refusal would prove nothing
+        try
+        {
+            await using var connection =
+                await ProxySockets.ConnectAsync(new IPEndPoint(IPAddress.Parse(task.Address), port), source, ct);
+            return true;
+        }
+        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+}

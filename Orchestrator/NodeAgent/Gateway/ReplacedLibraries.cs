@@ -1,0 +1,45 @@
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>Notices that a package update has replaced a shared library of the proxy, such as OpenSSL.</summary>
+internal sealed class ReplacedLibraries(TimeProvider time)
+{
+    private const string Deleted = " (deleted)";
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+
+    private long? _checkedAt;
+
+    /// <summary>The files for which a proxy was last replaced, so that a wrong finding causes no loop.</summary>
+    private string _handled = "";
+
+    /// <returns>true once for each update</returns>
+    public bool AreUsedBy(int pid)
+    {
+        if (_checkedAt is { } last && time.GetElapsedTime(last) < Interval)
+            return false;
+        _checkedAt = time.GetTimestamp();
+        string files;
+        try
+        {
+            files = string.Join(' ', In(File.ReadLines($"/proc/{pid}/maps")).Select(path => $"{FileStamp.Of(path)}"));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // the process has exited
+        }
+        if (files.Length == 0 || files == _handled)
+            return false;
+        _handled = files;
+        return true;
+    }
+
+    /// <param name="maps">the lines of <c>/proc/PID/maps</c></param>
+    internal static IEnumerable<string> In(IEnumerable<string> maps) => maps
+        .Where(line => line.EndsWith(Deleted, StringComparison.Ordinal) && line.Contains('/'))
+        .Select(line => line[line.IndexOf('/')..^Deleted.Length])
+        .Where(path => path.EndsWith(".so", StringComparison.Ordinal)
+            || Path.GetFileName(path).Contains(".so.", StringComparison.Ordinal))
+        .Distinct();
+}

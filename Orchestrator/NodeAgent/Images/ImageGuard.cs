@@ -1,0 +1,66 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Transport;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Images;
+
+/// <summary>Protects the pushed images that the cluster needs, and notices those that were removed anyway.</summary>
+/// <param name="images">null for a runtime without images</param>
+/// <param name="readUse">asks the leader; returns null if none responds</param>
+internal sealed partial class ImageGuard(
+    AgentContext agent, IImageStore? images, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)
+{
+    /// <summary>Short at first, because a deployment usually follows a push.</summary>
+    private static readonly Backoff Interval = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), Jitter: 0);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Images.ImageGuard");
+    private readonly Signal _changed = new(agent.Clock);
+    private int _rounds;
+
+    public void ImagesChanged()
+    {
+        Volatile.Write(ref _rounds, 0);
+        _changed.Set();
+    }
+
+    /// <summary>Until cancelled. A node without pushed images sends no request.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        for (var mayHavePins = false; images is not null;)
+        {
+            if (images.Pushed.IsEmpty && !mayHavePins)
+            {
+                await _changed.WaitAsync(ct);
+                continue;
+            }
+            await _changed.WaitAsync(Interval.Delay(Interlocked.Increment(ref _rounds), 0), ct);
+            mayHavePins = !await TryProtectAsync(images, ct) || !images.Pushed.IsEmpty;
+        }
+    }
+
+    /// <summary>The node leaves its cluster. Call it after the session has ended.</summary>
+    /// <exception cref="RuntimeException">the engine does not respond</exception>
+    public Task ReleaseAsync(CancellationToken ct) =>
+        images is { Pushed.IsEmpty: false } ? images.ProtectAsync([], ct) : Task.CompletedTask;
+
+    private async Task<bool> TryProtectAsync(IImageStore store, CancellationToken ct)
+    {
+        try
+        {
+            await store.RefreshAsync(ct);
+            if (await readUse(new EngineUseRequest { RemovesImages = true }, ct) is not { } use)
+                return false;
+            await store.ProtectAsync(use.Images.Select(used => used.Image), ct);
+            return true;
+        }
+        catch (RuntimeException e)
+        {
+            LogUnprotected(e.Message);
+            return false;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Information, "cannot protect the pushed images from a prune, retrying: {Error}")]
+    private partial void LogUnprotected(string error);
+}

@@ -1,0 +1,54 @@
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Protects images from <c>docker image prune -a</c>, which spares an image that has a container. No registry has a
+/// pushed image, so its copies cannot be pulled again.
+/// </summary>
+internal sealed class ImagePins(EngineClient client)
+{
+    private const string Purpose = InertPurposes.ImagePin;
+    private const int NameDigits = 24;
+
+    private readonly InertContainers _containers = new(client);
+    private readonly KeyedGate _gate = new();
+
+    /// <summary>Pins exactly these images.</summary>
+    /// <param name="wanted">returns image ids; called when no other change is in progress</param>
+    public async Task KeepAsync(Func<IEnumerable<string>> wanted, CancellationToken ct)
+    {
+        using var turn = await _gate.EnterAsync(Purpose, ct);
+        var pins = await _containers.ListAsync(Purpose, ct);
+        var images = wanted().ToHashSet(StringComparer.Ordinal);
+        foreach (var pin in pins.Where(pin => !images.Contains(pin.ImageID)))
+            await _containers.RemoveAsync(pin.ID, ct);
+        RuntimeException? refusal = null;
+        foreach (var image in images.Except(pins.Select(pin => pin.ImageID)))
+        {
+            try
+            {
+                await _containers.CreateAsync(NameOf(image), image, Purpose, ct);
+            }
+            catch (RuntimeException e) when (e.Status() is not null)
+            {
+                refusal = e; // one image must not leave the others unprotected
+            }
+        }
+        if (refusal is not null)
+            throw refusal;
+    }
+
+    public async Task<bool> IsPinnedAsync(string image, CancellationToken ct) =>
+        await client.FindContainerAsync(NameOf(image), ct) is not null;
+
+    /// <summary>Runs the removal of an image without its pin.</summary>
+    public async Task WithoutPinAsync(string image, Func<Task> remove, CancellationToken ct)
+    {
+        using var turn = await _gate.EnterAsync(Purpose, ct);
+        await _containers.RemoveAsync(NameOf(image), ct);
+        await remove();
+    }
+
+    private static string NameOf(string image) => $"swarmnet-image-{image[^Math.Min(NameDigits, image.Length)..]}";
+}

@@ -1,0 +1,60 @@
+using System.Net;
+using Docker.DotNet.Models;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>Containers that are never started. They have no network, and create no volume.</summary>
+internal sealed class InertContainers(EngineClient client)
+{
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(50);
+
+    /// <param name="purpose">the value of <see cref="LabelNames.Inert"/></param>
+    /// <returns>the container's id</returns>
+    /// <exception cref="RuntimeException">with the status NotFound if the engine lacks the image</exception>
+    public async Task<string> CreateAsync(string name, string image, string purpose, CancellationToken ct)
+    {
+        var found = await client.AskAsync((docker, token) => docker.Images.InspectImageAsync(image, token), ct);
+        var body = new CreateContainerParameters
+        {
+            Name = name,
+            Image = found.ID,
+            Entrypoint = ["/never-started"],
+            Labels = new Dictionary<string, string> { [LabelNames.Inert] = purpose },
+            HostConfig = new HostConfig
+            {
+                NetworkMode = "none",
+                // The engine would copy each VOLUME of the image into an anonymous volume.
+                Tmpfs = (found.Config?.Volumes?.Keys ?? []).ToDictionary(path => path, _ => ""),
+            },
+        };
+        var created = await client.AskAsync(
+            (docker, token) => docker.Containers.CreateContainerAsync(body, token), DiskTimeout, ct);
+        return created.ID;
+    }
+
+    public Task<IList<ContainerListResponse>> ListAsync(string purpose, CancellationToken ct)
+    {
+        var label = new Dictionary<string, bool> { [$"{LabelNames.Inert}={purpose}"] = true };
+        var query = new ContainersListParameters
+        {
+            All = true, Filters = new Dictionary<string, IDictionary<string, bool>> { ["label"] = label },
+        };
+        return client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+    }
+
+    public async Task RemoveAsync(string nameOrId, CancellationToken ct)
+    {
+        try
+        {
+            await client.AskAsync(
+                (docker, token) => docker.Containers.RemoveContainerAsync(
+                    nameOrId, new() { RemoveVolumes = true }, token),
+                DiskTimeout, ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            // Already removed.
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using Docker.DotNet.Models;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Limits the log of a container that would otherwise grow without bounds. The driver stays <c>json-file</c>, because
+/// log shippers read its files.
+/// </summary>
+internal sealed class LogRotation(EngineClient client, ClusterId cluster)
+{
+    private const string Driver = "json-file";
+    private const string MaxSize = "max-size";
+    private const string MaxFiles = "max-file";
+
+    private readonly InertContainers _containers = new(client);
+    private readonly KeyedGate _probing = new();
+    private volatile string _engineDriver = "";
+
+    /// <summary>Null until it is read, and after the engine may have restarted with other settings.</summary>
+    private volatile LogConfig? _engineDefault;
+
+    public void NoteEngine(SystemInfoResponse info) => _engineDriver = info.LoggingDriver ?? "";
+
+    public void ForgetEngine() => _engineDefault = null;
+
+    /// <exception cref="RuntimeException">with the status NotFound if the engine lacks the image</exception>
+    public async Task ApplyAsync(CreateContainerParameters body, CancellationToken ct)
+    {
+        var own = body.HostConfig!.LogConfig ?? new LogConfig();
+        if (own.Type is not (null or "" or Driver) || Has(own, MaxSize))
+            return;
+        var engine = _engineDriver == Driver
+            ? _engineDefault ?? await ReadDefaultAsync(body.Image!, ct)
+            : new LogConfig { Type = _engineDriver };
+        body.HostConfig.LogConfig = Limit(own, engine);
+    }
+
+    /// <param name="engine">its options apply only to containers with the same driver</param>
+    internal static LogConfig Limit(LogConfig own, LogConfig engine)
+    {
+        var inherited = engine.Type == Driver ? engine : new LogConfig();
+        var driver = string.IsNullOrEmpty(own.Type) ? engine.Type : own.Type;
+        if (driver != Driver || Has(own, MaxSize) || Has(inherited, MaxSize))
+            return own;
+        var options = new Dictionary<string, string>(own.Config ?? StringMap.Empty) { [MaxSize] = "10m" };
+        if (!Has(own, MaxFiles) && !Has(inherited, MaxFiles))
+            options[MaxFiles] = "3";
+        return new LogConfig { Type = Driver, Config = options };
+    }
+
+    private static bool Has(LogConfig config, string option) => config.Config?.ContainsKey(option) == true;
+
+    /// <summary>The engine reveals its default log options only in a container that it has created.</summary>
+    private async Task<LogConfig> ReadDefaultAsync(string image, CancellationToken ct)
+    {
+        var name = $"swarmnet-log-settings-{cluster}";
+        using var turn = await _probing.EnterAsync(name, ct);
+        if (_engineDefault is { } known)
+            return known;
+        await _containers.RemoveAsync(name, ct); // of an interrupted attempt
+        var id = await _containers.CreateAsync(name, image, InertPurposes.LogSettings, ct);
+        var found = await client.FindContainerAsync(id, ct)
+            ?? throw new RuntimeException(RuntimeFailure.NotYet, $"container {name} was removed outside of swarmnet");
+        await _containers.RemoveAsync(id, ct);
+        return _engineDefault = found.HostConfig?.LogConfig ?? new LogConfig();
+    }
+}

@@ -1,0 +1,34 @@
+namespace Orchestrator.NodeAgent.Sessions;
+
+/// <summary>Why a node has no session with the leader.</summary>
+/// <param name="IsClone">a leader has refused this host, because another one is connected as the same node</param>
+public sealed record SessionFailure(string Manager, string Error, bool IsClone);
+
+/// <summary>The outcome of the attempts to open a session.</summary>
+internal sealed class SessionStatus
+{
+    private readonly TaskCompletionSource _noClone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile SessionFailure? _failure;
+
+    /// <summary>Null during a session, and before the first attempt has ended.</summary>
+    public SessionFailure? Failure => _failure;
+
+    /// <summary>Completes when a leader has accepted this host, or when none could be asked.</summary>
+    public Task NoClone => _noClone.Task;
+
+    public void Connected()
+    {
+        _failure = null;
+        _noClone.TrySetResult();
+    }
+
+    public void Failed(string manager, string error, SessionException? refusal)
+    {
+        // A clone stays one while it cannot reach the leader.
+        if (_failure is { IsClone: true } && refusal is not { IsClone: true })
+            return;
+        _failure = new SessionFailure(manager, error, refusal is { IsClone: true });
+        if (refusal is not ({ IsClone: true } or { Leader.Length: > 0 }))
+            _noClone.TrySetResult();
+    }
+}
