@@ -62,6 +62,8 @@ public sealed class VolumeRecoveryTests
         var written = State.Volumes.Values.Single(copy => copy.Name == "late");
 
         Restore(_backup);
+        _cluster.Plane.Apply([.. SoleManager.Of(State, new Node { Id = new("d") }).Changes]);
+        _cluster.Plane.Apply(Change.Delete(State.Nodes["d"]));
         var node = task.NodeId!.Value;
         _cluster.Plane.ChangeNode(node.Value, row => NodeChanges.Connected(row, _disks[node.Value], "", _cluster.Plane.Now, State)!);
         var status = new TaskStatus { State = TaskState.Shutdown, Timestamp = _cluster.Plane.Now };
@@ -69,6 +71,15 @@ public sealed class VolumeRecoveryTests
         _cluster.Run();
 
         Assert.That(State.Volumes.Values.Where(copy => copy.Name == "late").Select(copy => copy.Id), Is.EqualTo(new[] { written.Id }));
+    }
+
+    [Test]
+    public void A_volume_that_was_created_after_the_backup_is_checked_before_it_is_mounted()
+    {
+        var id = _cluster.Plane.AddService("late", 1, spec => Mounting(spec, Named("late")));
+        _cluster.Plane.Settle();
+        _cluster.Plane.Apply([.. SoleManager.Of(State, new Node { Id = new("d") }).Changes]);
+        Assert.That(_cluster.AssignmentOf(_cluster.Plane.Wanted(id).Single()).RequiredVolumes, Has.Length.EqualTo(1));
     }
 
     [Test]

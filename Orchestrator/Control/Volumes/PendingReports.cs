@@ -45,6 +45,14 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         },
     };
 
+    /// <summary>
+    /// The volumes that a restored state lists as not created yet, marked as created. They may have been written to,
+    /// moved or reset since, so they must neither be forgotten nor be mounted without a check.
+    /// </summary>
+    public static IEnumerable<Change> AssumeCreated(StateSnapshot state) => state.Volumes.Values
+        .Where(copy => copy is { IsActive: true, IsCreated: false })
+        .Select(copy => Change.Update(copy with { IsCreated = true }));
+
     /// <param name="failsOver">the task may start without the data of a node that is down</param>
     /// <returns>null if the name has a current copy, or may get its first one</returns>
     public string? ReasonToWait(string name, bool failsOver)

@@ -31,7 +31,7 @@ internal static class VolumeProgress
                     volume = draft.Put(volume with { IsCreated = true });
                 if (hasStarted && VolumeMounts.SlotOf(state, task) is { } slot && !volume.Slots.Contains(slot))
                     CompleteFailover(state, draft, volume, slot);
-                if (volume.IsCreated || DumpLoads.IsLoading(volume) || MayExist(state, volume)
+                if (volume.IsCreated || DumpLoads.IsLoading(volume)
                     || task.Status.State is not (TaskState.Rejected or TaskState.Shutdown))
                     continue;
                 // A first task with a wrong image must not pin the service to a node that has no data.
@@ -45,11 +45,6 @@ internal static class VolumeProgress
                 draft.Put(held with { Hold = hold with { IsBroken = true } });
         return draft.Changes.Concat(PlacementRecords.After(state, reported, now));
     }
-
-    /// <summary>A restored state does not know which tasks have used the volume since the backup.</summary>
-    private static bool MayExist(StateSnapshot state, Volume volume) =>
-        state.Node(volume.NodeId)?.Description.Volumes is { } inventory
-        && (inventory.IsFromBackup || inventory.Find(volume.EngineName)?.Id == volume.Id);
 
     /// <summary>The slot moves only now that its new task runs: until then the old node may still return.</summary>
     private static void CompleteFailover(StateSnapshot state, VolumeDraft draft, Volume target, string slot)

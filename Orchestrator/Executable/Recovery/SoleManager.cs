@@ -23,10 +23,11 @@ internal static class SoleManager
         var isRestore = state.Node(manager.Id) is null;
         if (isRestore && state.Level >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.Awaited);
+        var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [
             .. nodes.Select(node => state.Node(node.Id) is null ? Change.Create(node) : Change.Update(node)),
-            .. VolumeHolds.AfterRecovery(state),
+            .. volumes.DistinctBy(change => change.Key),
         ]);
     }
 
