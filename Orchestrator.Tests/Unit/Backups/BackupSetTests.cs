@@ -124,6 +124,19 @@ internal sealed class BackupSetTests
     }
 
     [Test]
+    public void A_lost_volume_is_restored_with_its_set_when_only_the_snapshots_link_them()
+    {
+        _rig.Cluster.Scale(_rig.Db, 0);
+        _rig.Cluster.Remove(_rig.Db);
+        Save("1");
+        _rig.Write("2");
+        _rig.ForgetRuns();
+        _rig.Cluster.Plane.Apply(Change.Delete(_rig.Active[1]));
+        _rig.Restore("wal");
+        Assert.That(_rig.Data, Is.EqualTo("1 1"));
+    }
+
+    [Test]
     public void A_volume_that_is_created_during_a_backup_joins_it([Values] bool isAfterTheStop)
     {
         _rig.Cluster.Plane.Apply(Change.Update(_rig.Active[1] with { IsCreated = false }));

@@ -30,9 +30,8 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
         var others = IsAlone ? [] : _siblings.Connected(run.Volume, partners.Contains);
-        // Without the service and its runs, only the snapshots show that a lost volume belongs to this one.
-        if (!IsAlone && !_siblings.ServicesOf(run.Volume).Any())
-            others = [.. others.Union(partners.Where(one => IsLost(one) && history.Match(snapshot, one) is not null))];
+        if (!IsAlone)
+            others = [.. others.Union(partners.Where(one => LacksLink(one) && history.Match(snapshot, one) is { }))];
         if (!IsAlone && SnapshotNames.HasUnlistedPartners(snapshot))
             throw Torn(snapshot, "the node cannot list all of them: upgrade it");
         var first = run with
@@ -49,8 +48,14 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         return [first, .. others.Select(volume => RunOf(volume, snapshot))];
     }
 
-    private bool IsLost(string volume) =>
-        BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0 && !_siblings.ServicesOf(volume).Any();
+    /// <summary>Without their service and one of the two copies, only the snapshots show that they belong together.
+    /// </summary>
+    private bool LacksLink(string partner)
+    {
+        string[] both = [run.Volume, partner];
+        return !both.SelectMany(_siblings.ServicesOf).Any()
+            && both.Any(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0);
+    }
 
     private ResticSnapshot Named() =>
         history.SnapshotsOf(run.Source).Where(one => SnapshotNames.IsOf(one, run)).ToArray() switch
