@@ -50,6 +50,16 @@ public sealed class VolumeCommandTests
     }
 
     [Test]
+    public void A_reset_is_refused_if_the_node_of_a_running_task_returns_before_the_commit()
+    {
+        _cluster.CreateOnA("db", Named("data"));
+        _cluster.Set(NodeState.Down, "a");
+        Change[] reset = [.. new VolumeWrites(_cluster.State, "data", "request", _cluster.Plane.Now).Reset()];
+        _cluster.Plane.SetNodeState("a", NodeState.Ready);
+        Assert.That(_cluster.Plane.Propose(Transaction.Of(reset)).Accepted, Is.False);
+    }
+
+    [Test]
     public void A_reset_keeps_the_healthy_copies_of_other_replicas()
     {
         var etcd = _cluster.Create("etcd", Named("data"), replicas: 2);

@@ -126,11 +126,19 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             _draft.Put(copy with { IsStale = true, Slots = [] });
     }
 
-    /// <summary>Tasks that were placed for these copies must not continue, even if their node returns.</summary>
-    private IEnumerable<Change> Evictions(Volume[] copies) => copies.SelectMany(_view.UsersOf)
-        .Where(task => task.Status.State.HoldsResources())
-        .Select(task => Change.Update(
-            StopPermit.Unconditional(state, StopCause.OutdatedCopy, now).Evict(task, $"volume {_shown} was reset")));
+    /// <summary>
+    /// Tasks that were placed for these copies must not continue, even if their node returns later. If it returns
+    /// before the commit, the request is decided again.
+    /// </summary>
+    private IEnumerable<Change> Evictions(Volume[] copies)
+    {
+        var users = copies.SelectMany(_view.UsersOf).Where(task => task.Status.State.HoldsResources()).ToList();
+        var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
+        var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
+            .OfType<Node>().Where(node => node.IsDown);
+        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_shown} was reset")))
+            .Concat(down.Select(Change.Require));
+    }
 
     public static void RequireNoHold(IEnumerable<Volume> copies)
     {

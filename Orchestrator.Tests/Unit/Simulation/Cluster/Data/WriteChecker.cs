@@ -104,9 +104,14 @@ internal sealed class WriteChecker(DataScenario scenario)
         foreach (var old in StateChanges.Deleted(before.Volumes, after.Volumes))
             if (old.IsActive && _discarded.Contains((old.Key, old.Meta.Version)))
                 Replace(before, old.Name, content: null);
-        // A user's removal covers the copies that a restored state lacks.
+        // A user's removal covers the copies that a restored state lacks, and the tasks that still write to them.
         foreach (var tombstone in StateChanges.Written(before.Volumes, after.Volumes).Where(row => row.IsTombstone))
+        {
             _undecided.Add(tombstone.Name);
+            var unknown = scenario.Cluster.Hosts.Where(host => host.Id == tombstone.NodeId)
+                .SelectMany(host => host.Runtime.Running).Where(container => after.Task(container.TaskId) is null);
+            _abandoned.UnionWith(unknown.Select(container => (container.TaskId, tombstone.Name)));
+        }
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
             // With the stale copies, a user removes the evidence that outranks a copy which is reported later.
