@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Orchestrator.Core.Names;
+using Orchestrator.NodeAgent.Networks;
 using Orchestrator.Tests.Integration.Images;
 using static Orchestrator.Tests.Support.Builders.ImageArchives;
 
@@ -51,19 +52,58 @@ public sealed partial class ProblemLabTests
     }
 
     [Test]
-    public async Task An_expiring_CA_and_a_manager_without_a_vote_resolve_with_their_fixes()
+    public async Task A_shortage_resolves_with_its_fix([Values("disk", "memory")] string resource)
+    {
+        using var folder = new TemporaryDirectory();
+        var settings = Path.Combine(folder.Path, "swarmnet.json");
+        await File.WriteAllTextAsync(settings, $$"""{"min-free-{{resource}}":"100%"}""");
+        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 1, arguments: ["--config", settings]);
+        await ExpectAsync(OnHostAsync($"{resource}/{await _cluster.NodeIdAsync(1)}", $"--min-free-{resource}", async () =>
+        {
+            await File.WriteAllTextAsync(settings, $$"""{"min-free-{{resource}}":"1m","image-gc-free-disk":"2m"}""");
+            await _cluster.Manager.TerminateAsync();
+            await _cluster.Manager.StartAgainAsync();
+        }));
+    }
+
+    [TestCase("ports", "SOCK_STREAM", 8080, "stop the program")]
+    [TestCase("network", "SOCK_DGRAM", 4789, "fix the reported problem")]
+    public async Task A_taken_port_resolves_with_its_fix(string kind, string type, int port, string words)
+    {
+        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2);
+        using var program = _cluster.Lab.StartInHost(2, "python3", "-c", $"""
+            import signal, socket
+            taken = socket.socket(type=socket.{type})
+            taken.bind(("", {port}))
+            if taken.type == socket.SOCK_STREAM:
+                taken.listen()
+            signal.pause()
+            """);
+        await Eventually.Get("a listener", () => _cluster.Lab.RunAsync(2, "ss", "-Hlntup"), seen => seen.Output.Contains($"pid={program.Id},"));
+        await CreateAsync("web", "--init", "-p", "8080:80", "--constraint", "node.hostname==host1", Image, "sleep", "9000");
+        await ExpectAsync(OnHostAsync($"{kind}/{await _cluster.NodeIdAsync(2)}", words, () => Task.Run(() => program.Kill())));
+    }
+
+    [Test]
+    public async Task A_proxy_that_cannot_start_resolves_with_its_fix()
+    {
+        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 2);
+        var obstacle = new NodeNetworkSettings(_cluster.Daemon(2).DataDirectory, "", "").ProxyDirectory;
+        (await _cluster.Lab.RunAsync(2, "install", "-D", "/dev/null", obstacle)).Succeeded();
+        await CreateAsync("site", "--init", "--constraint", "node.hostname==host1", "--domain", "site.test",
+            "--domain-tls", "off", "--domain-port", "80", Image, "httpd", "-f", "-p", "80");
+        await ExpectAsync(OnHostAsync(
+            $"proxy/{await _cluster.NodeIdAsync(2)}", "fix the reported problem", () => _cluster.Lab.RunAsync(2, "rm", obstacle)));
+    }
+
+    [Test]
+    public async Task A_manager_without_a_vote_resolves_with_its_fix()
     {
         _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, 3, runtime: "process");
-        (await Programs.RunAsync(
-            "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "80",
-            "-subj", "/CN=short", "-addext", "keyUsage=keyCertSign", "-keyout", $"{Folder}/key", "-out", $"{Folder}/ca")).Succeeded();
-        await RunAsync("ca", "--rotate", "--ca-cert", $"{Folder}/ca", "--ca-key", $"{Folder}/key");
-        var ca = await FixAsync("ca/cluster", "ca --rotate");
-
         await _cluster.PromoteAllAsync();
         (await _cluster.Lab.RunAsync(3, "nft", "add table inet cut; add chain inet cut in { type filter hook input priority 0; }; "
             + "add rule inet cut in iifname != lo tcp dport 2377 drop")).Succeeded();
-        await ExpectAsync(Task.FromResult(ca), FixAsync($"manager/{await _cluster.NodeIdAsync(3)}", "node demote"));
+        await ExpectAsync(FixAsync($"manager/{await _cluster.NodeIdAsync(3)}", "node demote"));
     }
 
     [Test]
@@ -136,7 +176,7 @@ public sealed partial class ProblemLabTests
     {
         await CreateAsync("site", "--init", "--domain", "site.test", "--domain-tls", "off", "--domain-port", "80", Image,
             "httpd", "-f", "-p", "80");
-        await RunAsync("service", "update", "--quiet", "--args", "nc -lk -p 80 -e echo not-http", "site");
+        await RunAsync("service", "update", "--quiet", "--args", "nc -ll -p 80 -e echo not-http", "site");
         await Eventually.Get("a failing route", async () =>
         {
             await _cluster.Lab.ClientAsync("curl", "-s", "-H", "Host: site.test", _cluster.Lab.Address(1));

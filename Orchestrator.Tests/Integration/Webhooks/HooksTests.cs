@@ -61,6 +61,23 @@ internal sealed class HooksTests
             seen => seen.Output.Contains("up4") && seen.Output.Contains("delivered"));
     }
 
+    [Test, Category("Long")]
+    public async Task The_loss_of_quorum_is_reported_once_and_resolves_with_its_fix()
+    {
+        (await _managers[0].SwarmnetAsync(
+            "webhook", "create", "--url", _receiver.Url, "--event", "problem.*", "--allow-local", "chat")).Succeeded();
+        await _managers[1].Kill9Async();
+        await _managers[2].Kill9Async();
+        await Eventually.True("the alarm", () => !_receiver.Events.IsEmpty, TimeSpan.FromMinutes(2));
+        Assert.That(_receiver.Events.Single().Body, Does.Contain("start the other managers"));
+
+        await _managers[1].StartAgainAsync();
+        await _managers[2].StartAgainAsync();
+        await Eventually.True("the end of the alarm", () => _receiver.Events.Count > 1);
+        Assert.That(_receiver.Events.Select(one => (string)one.Json["type"]!),
+            Is.EqualTo(["swarmnet.problem.open", "swarmnet.problem.resolve"]));
+    }
+
     [Test]
     public async Task Any_manager_takes_the_calls_of_a_services_hook()
     {

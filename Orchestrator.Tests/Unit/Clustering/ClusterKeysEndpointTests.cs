@@ -6,6 +6,7 @@ using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Problems;
+using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Support.Security;
 
 namespace Orchestrator.Tests.Unit.Clustering;
@@ -40,6 +41,35 @@ public sealed class ClusterKeysEndpointTests
         var second = await UpdateAsync("""{"CAConfig":{"ForceRotate":2}}""");
         Assert.That((second.Status, second.Message), Is.EqualTo(
             (409, "a CA rotation is already in progress, and is waiting for manager1 (node manager1id)")));
+    }
+
+    [Test]
+    public async Task An_expiring_CA_is_announced_once_and_resolves_with_its_fix()
+    {
+        var (now, announcer) = (TimeProvider.System.GetUtcNow(), new ProblemAnnouncer());
+        await AsRotatableAsync(now.AddYears(-20).AddDays(80));
+        Assert.That(await AnnounceAsync(), Has.Count.EqualTo(1));
+        var fix = _host.State.All(StoredKinds.Problems)["ca/cluster"].Attributes[ProblemEvents.Fix];
+        Assert.That(fix, Does.StartWith("run swarmnet ca --rotate "));
+
+        var address = _host.Address.Replace("http", "tcp", StringComparison.Ordinal);
+        Assert.That((await CliRun.RunAsync(["-H", address, "ca", "--rotate", "--detach"])).ExitCode, Is.Zero);
+        while (CaRotations.Advance(_host.State.Cluster!, []) is { } next)
+            await _host.ApplyAsync(Change.Update(next));
+        Assert.That(await AnnounceAsync(), Has.Count.EqualTo(1));
+        Assert.That(_host.State.All(StoredKinds.Problems), Is.Empty);
+
+        async Task<List<Change>> AnnounceAsync()
+        {
+            var made = new List<Change>();
+            for (var minute = 0; minute < 5; minute++, now = now.AddMinutes(1))
+                foreach (var change in announcer.Decide(_host.State, [.. CredentialProblems.OfCa(_host.State, now)], now).Changes)
+                {
+                    await _host.ApplyAsync(change);
+                    made.Add(change);
+                }
+            return made;
+        }
     }
 
     [TestCase(91, null, false)]
@@ -121,10 +151,10 @@ public sealed class ClusterKeysEndpointTests
         Assert.That(_host.Node.UnlockedWith, Is.EqualTo(UnlockKeys.Parse(key)));
     }
 
-    private async Task AsRotatableAsync()
+    private async Task AsRotatableAsync(DateTimeOffset? caCreatedAt = null)
     {
         await _host.AsManagerAsync();
-        using var ca = CertificateAuthority.Create(TimeProvider.System.GetUtcNow());
+        using var ca = CertificateAuthority.Create(caCreatedAt ?? TimeProvider.System.GetUtcNow());
         var node = _host.State.Node(FakeNode.Id)!;
         await _host.ApplyAsync(
             Change.Update(_host.State.Cluster! with { CaCertificate = ca.CertificatePem, CaKey = ca.KeyPem }),

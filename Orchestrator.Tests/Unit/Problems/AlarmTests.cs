@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Webhooks;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Problems;
@@ -81,6 +82,23 @@ public sealed class AlarmTests
         await end.CancelAsync();
         await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Assert.That(Received, Is.EqualTo(["swarmnet.cluster.heartbeat", "swarmnet.cluster.heartbeat"]));
+    }
+
+    [Test]
+    public async Task A_heartbeat_that_is_not_delivered_shows_its_error_until_one_is()
+    {
+        Assert.That((await CreateAsync("--heartbeat", "1m")).ExitCode, Is.Zero);
+        _receiver.IsDown = true;
+        using var end = new CancellationTokenSource();
+        var loop = new HeartbeatLoop(Context, NullLogger.Instance).RunAsync(end.Token);
+        await _clock.UntilTimerAsync(TimeSpan.FromSeconds(10));
+        Assert.That(WebhookMapper.Write(_host.State.Hooks.Values.Single()).Problem, Is.Not.Null);
+        _receiver.IsDown = false;
+        _clock.Advance(TimeSpan.FromSeconds(10));
+        await _clock.UntilTimerAsync(TimeSpan.FromMinutes(1));
+        Assert.That(WebhookMapper.Write(_host.State.Hooks.Values.Single()).Problem, Is.Null);
+        await end.CancelAsync();
+        await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     [TestCase("from 1s to 24h", "--heartbeat", "10ms")]

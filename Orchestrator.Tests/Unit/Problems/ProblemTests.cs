@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Problems;
@@ -94,6 +95,56 @@ public sealed class ProblemTests
                 _plane.Report(task, TaskState.Failed, "exit 1");
         }
         Assert.That(Events, Is.EqualTo(["open service/web"]));
+    }
+
+    [Test]
+    public void Repeated_crashes_after_long_runs_are_a_problem_for_an_hour()
+    {
+        var web = _plane.AddService("web", 1);
+        for (var round = 0; round < 4; round++)
+        {
+            Pass(90);
+            _plane.Report(_plane.Running(web).Single(), TaskState.Failed, "exit 1");
+        }
+        Assert.That(Events, Is.EqualTo(["open service/web"]));
+        Pass(3600);
+        Assert.That(Events, Is.EqualTo(["open service/web", "resolve service/web"]));
+    }
+
+    [Test]
+    public void A_global_service_without_a_node_is_a_problem()
+    {
+        _plane.AddService("edge", 0, spec => spec with
+        {
+            Mode = new() { Kind = ModeKind.Global },
+            Template = spec.Template with { Placement = new() { Constraints = ["node.labels.edge==true"] } },
+        });
+        Pass(60);
+        _plane.ChangeNode("n1", node => node with { Spec = node.Spec with { Labels = StringMap.Empty.Add("edge", "true") } });
+        Pass(60);
+        Assert.That(Events, Is.EqualTo(["open service/edge", "resolve service/edge"]));
+    }
+
+    [TestCase("* * * * *", "forbid", "node.labels.disk==ssd", "replaced by later ones")]
+    [TestCase("1 0 * * *", "forbid", "node.labels.disk==ssd", "constraints not satisfied")]
+    [TestCase("* * * * *", "replace", "node.id!=none", "replaced by later ones")]
+    [TestCase("* * * * *", "forbid", "node.id!=none", "later runs are skipped")]
+    public void A_scheduled_job_that_never_finishes_is_a_problem(string schedule, string overlap, string constraint, string cause)
+    {
+        var job = _plane.AddService("report", 1, spec => spec with
+        {
+            Mode = new() { Kind = ModeKind.ReplicatedJob, MaxConcurrent = 1, TotalCompletions = 1 },
+            Labels = spec.Labels.Add(ServiceOptions.Schedule.Label, schedule).Add(ServiceOptions.ScheduleOverlap.Label, overlap),
+            Template = spec.Template with { Placement = new() { Constraints = [constraint] } },
+        });
+        for (var round = 0; round < 160; round++)
+        {
+            Pass(5, runsAgents: false);
+            foreach (var task in _plane.State.TasksOf(job).Values.Where(task => task.Status.State.HoldsResources()))
+                _plane.Report(task, task.Desired > TaskState.Complete ? TaskState.Shutdown : TaskState.Running);
+        }
+        Assert.That(Events, Is.EqualTo(["open job/report"]));
+        Assert.That(List().Single().Finding.Why, Does.Contain(cause));
     }
 
     [Test]

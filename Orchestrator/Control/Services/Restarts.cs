@@ -106,7 +106,7 @@ internal static class Restarts
         return attempts.Length > most ? attempts[^most..] : attempts;
     }
 
-    private static bool RanStably(ServiceTask ended)
+    public static bool RanStably(ServiceTask ended)
     {
         var start = ended.Restart is { } restart && restart.NotBefore > ended.Meta.CreatedAt
             ? restart.NotBefore

@@ -32,11 +32,12 @@ internal static class NodeProblems
         var missing = group.Members.Where(member => member is { Votes: true, IsReachable: false })
             .Select(member => state.Node(member.Node)?.Description.Hostname ?? member.Address).ToArray();
         return new(ProblemKind.Quorum, "cluster", new(Severity.Error, "quorum",
-            $"the quorum is lost: {group.ReachableVoters} of {group.Voters} managers are reachable, and none is the "
-            + $"leader{(missing.Length > 0 ? $" (unreachable: {string.Join(", ", missing)})" : "")}",
-            "nothing can be changed, and failed tasks are not replaced; running tasks keep running",
-            "start the other managers, and run swarmnet doctor on each; if they are lost for good, run swarmnet init "
-            + "--force-new-cluster on one manager"));
+            $"a manager has no quorum: it reaches {group.ReachableVoters} of {group.Voters} managers, and no leader"
+            + (missing.Length > 0 ? $" (unreachable: {string.Join(", ", missing)})" : ""),
+            "the others are down, or this manager is cut off from them; without a quorum nothing can be changed, and "
+            + "failed tasks are not replaced",
+            "start the other managers, and run swarmnet doctor on each; only if they are lost for good, run swarmnet "
+            + "init --force-new-cluster on this one"));
     }
 
     private static Problem OfClone(Node node) => Problem.Of(ProblemKind.Clone, node, new(Severity.Warn, "nodes",
@@ -95,7 +96,7 @@ internal static class NodeProblems
             yield return Problem.Of(ProblemKind.Proxy, node, new(Severity.Error, "networks",
                 $"the proxy on node {name} has a problem: {networking.ProxyError}",
                 "requests for domains may fail on that node, and calls from its tasks may bypass the mesh",
-                "read the daemon's log on that node"));
+                "fix the reported problem on the node; journalctl -u swarmnet has the details"));
         if (!networking.TakenPorts.IsEmpty)
             yield return Problem.Of(ProblemKind.Ports, node, new(Severity.Warn, "ports",
                 $"published ports that are not forwarded to tasks on node {name}: "

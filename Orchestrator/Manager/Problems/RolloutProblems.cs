@@ -27,7 +27,8 @@ internal static class RolloutProblems
             if (reported.Contains((service.Namespace, service.Spec.Name))
                 && !ServiceOptions.Schedule.IsSet(service.Spec))
                 continue;
-            if ((service.Spec.Mode.IsJob ? OfJob(service) : OfUpdate(service, now)) is { } problem)
+            var problem = service.Spec.Mode.IsJob ? JobProblems.Of(state, service, now) : OfUpdate(service, now);
+            if (problem is not null)
                 yield return problem;
         }
     }
@@ -45,18 +46,6 @@ internal static class RolloutProblems
         {
             Namespace = revision.Namespace, MayBeTransient = false,
         };
-    }
-
-    private static Problem? OfJob(Service service)
-    {
-        var last = service.Job?.Runs.LastOrDefault(run => run.Outcome is JobOutcome.Complete or JobOutcome.Failed);
-        if (last is not { Outcome: JobOutcome.Failed })
-            return null;
-        var arguments = ServiceProblems.ArgumentsOf(service);
-        var finding = new Finding(Severity.Warn, "jobs", $"job {ServiceProblems.NameOf(service)} has failed",
-            InertText.Of($"run {last.Number}: {last.Message}"),
-            $"see swarmnet service logs {arguments}, correct the cause, and run swarmnet service run {arguments}");
-        return Problem.Of(ProblemKind.Job, service, finding) with { MayBeTransient = false };
     }
 
     private static Problem? OfUpdate(Service service, DateTimeOffset now)

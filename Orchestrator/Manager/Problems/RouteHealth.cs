@@ -134,7 +134,7 @@ internal sealed class RouteHealth
             .ToLookup(pair => pair.name, pair => pair.node.Description.Hostname));
         string[] hosts = [.. reports[GatewayOptions.NameOf(route)]];
         return hosts.Length == 0 ? null : new(
-            RouteDto.Failing, $"the latest requests through {RouteProblems.Names(hosts)} have all failed with 5xx",
+            RouteDto.Failing, $"the latest requests through {RouteProblems.Names(hosts)} have all failed or timed out",
             $"see swarmnet service logs {Name}" + (_service.PreviousRevision is null
                 ? ""
                 : $"; to undo the last update, run swarmnet service rollback {Name}"));

@@ -35,8 +35,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             var tasks = state.TasksOf(service.Id).Values;
             Problem?[] problems =
             [
-                OfReplicas(service), OfMemory(service, tasks), OfGracePeriod(service, tasks),
-                OfPlacement(service, tasks),
+                OfNoNode(service, tasks) ?? OfReplicas(service), OfMemory(service, tasks),
+                OfGracePeriod(service, tasks), OfPlacement(service, tasks),
             ];
             foreach (var problem in problems.OfType<Problem>())
                 yield return problem;
@@ -50,12 +50,24 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>The arguments that name the service in a command.</summary>
     public static string ArgumentsOf(Service service) => service.Spec.Name + Namespaces.Flag(service.Namespace);
 
+    /// <summary>A global service has tasks only on the nodes that could run them, so it can lack all of them.</summary>
+    private static Problem? OfNoNode(Service service, IEnumerable<ServiceTask> tasks)
+    {
+        if (service.Spec.Mode.Kind != ModeKind.Global
+            || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeHolds.HasStopped(task)))
+            return null;
+        var finding = new Finding(Severity.Warn, Check, $"service {NameOf(service)} runs on no node",
+            "no available node meets its requirements", Explain(service));
+        return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = true };
+    }
+
     private Problem? OfReplicas(Service service)
     {
         // The node of a global task has a problem of its own.
         var wanted = state.TasksOf(service.Id).Values.Where(task =>
             task.Desired <= TaskState.Complete && !(task.OnlyNode is not null && NodeFitness.IsLost(state, task)));
-        var crashLoop = wanted.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null);
+        var crashLoop = wanted.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
+            ?? SlowCrashLoopOf(service);
         var slots = service.Spec.Mode.IsJob ? [] : wanted.GroupBy(task => task.Place).ToList();
         var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
         var ready = slots.Count(slot => slot.Any(Serves));
@@ -113,6 +125,20 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         return restarts >= Defaults.CrashLoopFailures
             ? $"a container of {state.NameOf(task)} was restarted {restarts} times: {task.Status.Error}"
             : null;
+    }
+
+    /// <summary>A task that runs for a while before each crash has no failures in a row.</summary>
+    private string? SlowCrashLoopOf(Service service)
+    {
+        var crashed = state.TasksOf(service.Id).Values.Where(task =>
+            TaskEnds.HasFailed(task) && Restarts.RanStably(task)
+            && task.Revision >= service.TemplateRevision && now - task.Meta.UpdatedAt < Memory
+            && (task.Run == 0 || service.Job!.Runs.Any(run => run.Number == task.Run && run.IsOpen)));
+        var worst = crashed.GroupBy(task => task.Place).MaxBy(slot => slot.Count())?.ToList() ?? [];
+        if (worst.Count < Defaults.CrashLoopFailures)
+            return null;
+        var last = worst.MaxBy(task => task.Meta.UpdatedAt)!;
+        return $"{state.NameOf(last)} failed {worst.Count} times within an hour: {last.Status.Error}";
     }
 
     private string CauseOf(ServiceTask task)

@@ -48,9 +48,32 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
             var error = await TryCallAsync(hook, ct);
             if (error.Length > 0)
                 LogFailed(logger, hook.Name, error);
+            await RecordAsync(hook.Key, error, ct);
             var pause = error.Length > 0 && RetryDelay < interval ? RetryDelay : interval;
             var left = pause - context.Time.GetElapsedTime(start);
             await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, context.Time, ct);
+        }
+    }
+
+    /// <summary>Stores the error for <c>webhook ls</c>, but only when it changes.</summary>
+    private async Task RecordAsync(string id, string error, CancellationToken ct)
+    {
+        if (context.Store.Current.Hooks.GetValueOrDefault(id) is not { } hook
+            || (hook.Progress.Stuck?.Error ?? "") == error)
+            return;
+        var now = context.Time.GetUtcNow();
+        var failure = error.Length == 0 ? null : new HookDelivery
+        {
+            Event = "cluster.heartbeat", Tries = 1, FirstTry = now, LastTry = now, Error = error,
+        };
+        try
+        {
+            var changed = hook with { Progress = hook.Progress with { Stuck = failure } };
+            await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(changed)), ct);
+        }
+        catch (ProposalException)
+        {
+            // The next call retries.
         }
     }
 

@@ -58,7 +58,7 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
     {
         foreach (var hook in state.Hooks.Values)
         {
-            if (_turns.ContainsKey(hook.Key))
+            if (hook.Heartbeat is not null || _turns.ContainsKey(hook.Key))
                 continue;
             if (!_lines.TryGetValue(hook.Key, out var line))
                 _lines[hook.Key] = line = new HookLine(context);

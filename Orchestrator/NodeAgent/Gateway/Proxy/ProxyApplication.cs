@@ -49,8 +49,8 @@ internal sealed class ProxyApplication(
         if (context.Upstream is { } upstream)
         {
             upstream.Counters.Count(context);
-            if (context is { Route: { } route, Attempts: > 0 } && context.Status != LocalReply.ClientLeft.Status)
-                upstream.Failures.Record(route.Spec, context.Status >= StatusCodes.Status500InternalServerError);
+            if (context is { Route: { } route, Attempts: > 0 })
+                upstream.Failures.Record(route.Spec, context.Status, context.Duration);
             if (upstream.Service.Http.LogsRequests)
                 log?.Add(context);
         }

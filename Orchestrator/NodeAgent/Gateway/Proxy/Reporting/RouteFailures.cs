@@ -1,14 +1,18 @@
+using Microsoft.AspNetCore.Http;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
 
-/// <summary>Counts the consecutive server errors of each route of one service.</summary>
+/// <summary>Counts the consecutive server errors and timeouts of each route of one service.</summary>
 internal sealed class RouteFailures(TimeProvider time)
 {
     private const int Threshold = 5;
 
     /// <summary>Without further requests, nothing would ever show that the route works again.</summary>
     private static readonly TimeSpan Expiry = TimeSpan.FromMinutes(10);
+
+    /// <summary>A client that leaves without a response after this long has timed out.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     private ImmutableDictionary<string, Streak> _streaks = ImmutableDictionary<string, Streak>.Empty;
 
@@ -17,9 +21,14 @@ internal sealed class RouteFailures(TimeProvider time)
         Volatile.Read(ref _streaks).Where(pair => pair.Value.Count >= Threshold && IsRecent(pair.Value))
             .Select(pair => pair.Key);
 
-    public void Record(HttpRoute route, bool hasFailed)
+    public void Record(HttpRoute route, int status, TimeSpan duration)
     {
-        if (hasFailed)
+        var hasLeft = status == LocalReply.ClientLeft.Status;
+        // These two statuses reject one request, such as a scanner's.
+        if (status is StatusCodes.Status501NotImplemented or StatusCodes.Status505HttpVersionNotsupported
+            || (hasLeft && duration < Patience))
+            return;
+        if (hasLeft || status >= StatusCodes.Status500InternalServerError)
             ImmutableInterlocked.AddOrUpdate(
                 ref _streaks, GatewayOptions.NameOf(route), _ => new Streak(1, time.GetTimestamp()),
                 (_, last) => new Streak(IsRecent(last) ? Math.Min(Threshold, last.Count + 1) : 1, time.GetTimestamp()));

@@ -1,0 +1,72 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>A job that has failed, or whose runs do not finish. Pure.</summary>
+internal static class JobProblems
+{
+    /// <summary>An update of the job also replaces a run, so one proves nothing.</summary>
+    private const int ReplacedRuns = 2;
+
+    /// <summary>A run that blocks later ones hangs if it takes this many times as long as earlier runs.</summary>
+    private const int Overrun = 3;
+
+    public static Problem? Of(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        if (service.Job is not { } job)
+            return null;
+        var finding = OfFailed(service, job) ?? OfWaiting(state, service, job, now) ?? OfReplaced(service, job)
+            ?? OfBlocking(service, job, now);
+        return finding is null ? null : Problem.Of(ProblemKind.Job, service, finding) with { MayBeTransient = false };
+    }
+
+    private static Finding? OfFailed(Service service, JobStatus job)
+    {
+        var last = job.Runs.LastOrDefault(run => run.Outcome is JobOutcome.Complete or JobOutcome.Failed);
+        return last is { Outcome: JobOutcome.Failed }
+            ? FindingOf(service, "has failed", $"run {last.Number}: {last.Message}", "service logs")
+            : null;
+    }
+
+    /// <summary>A job whose other tasks run may be waiting for its share of the cluster.</summary>
+    private static Finding? OfWaiting(StateSnapshot state, Service service, JobStatus job, DateTimeOffset now)
+    {
+        if (job.Newest is not { IsOpen: true } run)
+            return null;
+        var tasks = state.TasksOf(service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()).ToList();
+        var waiting = tasks.Find(task => now - task.Meta.CreatedAt >= ServiceProblems.StartLimit);
+        if (waiting is null || tasks.Exists(task => task.Status.State == TaskState.Running))
+            return null;
+        var cause = waiting.Status.Error.Length > 0 ? waiting.Status.Error : "its task has not started";
+        return FindingOf(service, "does not start", $"run {run.Number}: {cause}", "explain service");
+    }
+
+    private static Finding? OfReplaced(Service service, JobStatus job)
+    {
+        var replaced = job.Runs.Reverse().Where(run => !run.IsOpen)
+            .TakeWhile(run => run is { Outcome: JobOutcome.Stopped, DueAt: not null }).Count();
+        return replaced < ReplacedRuns ? null : FindingOf(
+            service, "does not finish", $"its last {replaced} runs were replaced by later ones", "explain service");
+    }
+
+    private static Finding? OfBlocking(Service service, JobStatus job, DateTimeOffset now)
+    {
+        if (job.Newest is not { IsOpen: true } run || !(job.ScheduledUpTo > run.StartedAt))
+            return null;
+        var longest = job.Runs.Where(one => one.Outcome == JobOutcome.Complete).Max(one => one.EndedAt - one.StartedAt);
+        var age = now - run.StartedAt;
+        if (age < ServiceProblems.StartLimit || age < longest * Overrun)
+            return null;
+        return FindingOf(
+            service, "does not finish", $"run {run.Number} still runs, so later runs are skipped", "service logs");
+    }
+
+    /// <param name="command">shows more about the cause</param>
+    private static Finding FindingOf(Service service, string what, string cause, string command)
+    {
+        var arguments = ServiceProblems.ArgumentsOf(service);
+        return new Finding(Severity.Warn, "jobs", $"job {ServiceProblems.NameOf(service)} {what}", InertText.Of(cause),
+            $"see swarmnet {command} {arguments}, correct the cause, and run swarmnet service run {arguments}");
+    }
+}
