@@ -150,6 +150,11 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             if (State.Node(copy.NodeId) is null || (copy.IsCreated && scenario.Writes.MayBeEmpty(copy.Name)
                 && scenario.HostOf(copy.NodeId).Storage!.Find(VolumeReference.To(copy)) is null))
                 yield return new VolumeCommands(scenario, copy.Name).Reset;
+        // Tasks that were stopped before their first start leave empty copies, between which only a user may choose.
+        foreach (var mount in State.Tasks.Values.Where(State.IsUnplaced).SelectMany(task => VolumeMounts.Of(State, task)))
+            if (scenario.Writes.MayBeEmpty(mount.Name) && !State.Volumes.Values.Any(copy => copy.Name == mount.Name)
+                && State.Nodes.Values.Count(node => node.Description.Volumes?.Find(mount.Name) is not null) > 1)
+                yield return new VolumeCommands(scenario, mount.Name).Reset;
         foreach (var service in State.Services.Values)
         {
             var (spec, team) = (service.Spec, _teams[service.Namespace]);
