@@ -47,7 +47,7 @@ public sealed partial class ProblemLabTests
         await _cluster.Daemon(3).TerminateAsync();
         var (second, third) = (await _cluster.NodeIdAsync(2), await RunAsync("node", "inspect", "-f", "{{.ID}}", "host3"));
         await ExpectAsync(
-            OnHostAsync($"engine/{second}", "systemctl start docker", () => _cluster.Lab.StartEngine(2)),
+            OnHostAsync($"engine/{second}", "systemctl restart docker", () => _cluster.Lab.StartEngine(2)),
             OnHostAsync($"node/{third}", "systemctl start swarmnet", _cluster.Daemon(3).StartAgainAsync));
     }
 

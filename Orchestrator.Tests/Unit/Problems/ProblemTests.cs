@@ -4,6 +4,7 @@ using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Problems;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Problems;
 
@@ -171,6 +172,31 @@ public sealed class ProblemTests
         _plane.Report(_plane.Running(once).Single(), succeeds ? TaskState.Complete : TaskState.Failed);
         Pass(1);
         Assert.That(Ids, Has.Length.EqualTo(succeeds ? 0 : 1));
+    }
+
+    [Test]
+    public void A_site_whose_server_has_exited_is_a_problem()
+    {
+        var site = _plane.AddService("site", 1, spec => spec with
+        {
+            Template = spec.Template with { Restart = new() { Condition = RestartCondition.OnFailure } },
+        });
+        Pass(1);
+        _plane.Report(_plane.Running(site).Single(), TaskState.Complete);
+        _plane.UpdateService(site, spec => spec with { Labels = spec.Labels.Add(GatewayOptions.Domains.Label, "site.test=80") });
+        Assert.That(Ids, Does.Contain("service/site"));
+    }
+
+    [Test]
+    public void Only_a_writable_bind_mount_excuses_replicas_on_one_node([Values] bool isReadOnly)
+    {
+        _plane.SetNodeState("n2", NodeState.Down);
+        _plane.AddService("web", 2, spec => VolumeCluster.Mounting(
+            spec, new Mount { Type = MountType.Bind, Source = "/etc/localtime", Target = "/etc/localtime", ReadOnly = isReadOnly }));
+        Pass(1);
+        _plane.SetNodeState("n2", NodeState.Ready);
+        Pass(1);
+        Assert.That(Ids, Has.Length.EqualTo(isReadOnly ? 1 : 0));
     }
 
     [Test]

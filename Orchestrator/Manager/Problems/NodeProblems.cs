@@ -71,7 +71,7 @@ internal static class NodeProblems
                 $"run swarmnet doctor on it; to do without it, run swarmnet node demote {name}"));
         if (node.Description.RuntimeError is { Length: > 0 } error)
             yield return Problem.Of(ProblemKind.Engine, node, new(Severity.Warn, "engine",
-                $"node {name} cannot run tasks", error, "on that host, run systemctl start docker")) with
+                $"node {name} cannot run tasks", error, "on that host, run systemctl restart docker")) with
             {
                 IsCritical = true,
             };

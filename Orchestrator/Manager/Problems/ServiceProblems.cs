@@ -1,9 +1,11 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Scheduling.Rebalancing;
+using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 
@@ -63,6 +65,9 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private Problem? OfReplicas(Service service)
     {
+        // Each run of a failing job would open the problem again.
+        if (service.Job?.Runs.LastOrDefault(run => !run.IsOpen) is { Outcome: JobOutcome.Failed })
+            return null;
         // The node of a global task has a problem of its own.
         var wanted = state.TasksOf(service.Id).Values.Where(task =>
             task.Desired <= TaskState.Complete && !(task.OnlyNode is not null && NodeFitness.IsLost(state, task)));
@@ -92,7 +97,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private bool IsStuck(ServiceTask task)
     {
         if (task.Status.State == TaskState.Complete && Restarts.IsLast(state, task))
-            return false;
+            return state.Service(task.ServiceId) is { } server
+                && (GatewayOptions.Domains.IsSet(server.Spec) || !server.IngressPorts.IsEmpty);
         if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
         // A backup, restore or move has limits and problems of its own.
@@ -148,6 +154,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return $"the node of {name} is down";
         if (task.Status.Error.Length > 0)
             return $"{name}: {task.Status.Error}";
+        if (task.Status.State == TaskState.Complete)
+            return $"{name} has exited with code 0";
         var before = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
         if (before is { Status.Error.Length: > 0 })
             return $"{name}: {before.Status.Error}";
@@ -233,12 +241,16 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>Only if the fix would move a task.</summary>
     private Problem? OfPlacement(Service service, IEnumerable<ServiceTask> tasks)
     {
-        if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2
-            || tasks.Where(task => task.Desired <= TaskState.Complete).Select(task => task.NodeId).Distinct().Take(2)
-                .ToList() is not [{ } only]
-            || MoveObstacle.Of(state, service, withLocalData: false) is not null
-            || Rebalancer.Plan(state, new RebalanceScope([service], int.MaxValue, WithLocalData: false), now).Moves
-                .IsEmpty)
+        if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2)
+            return null;
+        var wanted = tasks.Where(task => task.Desired <= TaskState.Complete);
+        if (wanted.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
+            return null;
+        // The fix names the service, which also moves tasks that read host files.
+        if (wanted.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
+                .Any(task => LocalData.Has(state, task))
+            || MoveObstacle.Of(state, service, withLocalData: true) is not null
+            || Rebalancer.Plan(state, new([service], int.MaxValue, WithLocalData: true), now).Moves.IsEmpty)
             return null;
         return Problem.Of(ProblemKind.Placement, service, new(Severity.Warn, Check,
             $"all replicas of service {NameOf(service)} run on node {state.Node(only)?.Description.Hostname}",
