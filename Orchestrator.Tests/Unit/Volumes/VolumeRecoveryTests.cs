@@ -3,7 +3,10 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Executable.Recovery;
+using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Volumes;
@@ -80,6 +83,25 @@ public sealed class VolumeRecoveryTests
         _cluster.Plane.Settle();
         _cluster.Plane.Apply([.. SoleManager.Of(State, new Node { Id = new("d") }).Changes]);
         Assert.That(_cluster.AssignmentOf(_cluster.Plane.Wanted(id).Single()).RequiredVolumes, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public void An_evicted_task_labels_the_copy_that_it_may_still_create()
+    {
+        var (task, copy) = (_cluster.Plane.Running(_db).Single(), Current);
+        _cluster.Plane.SetNodeState("a", NodeState.Down);
+        _cluster.Plane.Apply([.. new VolumeWrites(State, "data", "request", _cluster.Plane.Now).Reset()]);
+        var mount = _cluster.AssignmentOf(State.Task(task.Id)!).Template.Container.Mounts.Single();
+        Assert.That(mount.Volume?.Labels.GetValueOrDefault(LabelNames.VolumeId), Is.EqualTo(copy.Id));
+    }
+
+    [Test]
+    public void The_removal_of_a_node_warns_of_a_copy_that_it_has_not_reported_yet()
+    {
+        _cluster.Report("a", _ => new());
+        _cluster.Plane.Apply(Change.Update(Current with { IsLabelled = false }));
+        _cluster.Plane.SetNodeState("a", NodeState.Down);
+        Assert.That(NodeRemoval.Check(State, State.Nodes["a"], Caller.Local).Volumes, Is.EqualTo(["data"]));
     }
 
     [Test]

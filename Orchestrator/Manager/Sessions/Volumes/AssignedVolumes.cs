@@ -15,8 +15,11 @@ internal static class AssignedVolumes
     {
         foreach (var (name, mount) in VolumeMounts.Of(state, task))
         {
-            if (state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(row => row.Value)
-                .FirstOrDefault(copy => copy.IsActive) is not { } volume)
+            var copies = state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(row => row.Value);
+            // An evicted task may still create its former copy, which without a label would look like a user's volume.
+            var volume = copies.FirstOrDefault(copy => copy.IsActive)
+                ?? copies.FirstOrDefault(copy => task.Eviction is not null && copy.EngineName == name);
+            if (volume is null)
                 continue;
             var options = mount.Volume ?? new VolumeOptions();
             var active = mount with
@@ -24,7 +27,8 @@ internal static class AssignedVolumes
                 Source = EngineNames.Plain(volume.EngineName), // the agent adds the prefix
                 Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
             };
-            var isRequired = volume.IsCreated && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
+            var isRequired = volume is { IsActive: true, IsCreated: true }
+                && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
                 && !assignment.RequiredVolumes.Contains(VolumeReference.To(volume));
             assignment = assignment with
             {
