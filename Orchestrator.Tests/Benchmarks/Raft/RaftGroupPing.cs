@@ -3,6 +3,7 @@ using System.Net;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Clustering;
 using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Tests.Benchmarks.Raft;

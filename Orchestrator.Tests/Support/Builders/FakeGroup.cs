@@ -1,4 +1,3 @@
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Tests.Support.Builders;

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Backups;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Volumes;
 

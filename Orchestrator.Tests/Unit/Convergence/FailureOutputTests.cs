@@ -1,6 +1,5 @@
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Support.CommandLine;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Webhooks;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader.Webhooks;
@@ -10,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Problems;
 
 /// <summary>The signals that do not depend on the event history.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-public sealed class AlarmTests
+public sealed class AlarmTests : IDisposable
 {
     private readonly FakeTimeProvider _clock = new();
     private ApiHost _host = null!;
@@ -29,10 +28,11 @@ public sealed class AlarmTests
         _sender = new HookSender(() => [], TimeProvider.System);
     }
 
+    public void Dispose() => _sender.Dispose();
+
     [TearDown]
     public async Task StopAsync()
     {
-        _sender.Dispose();
         await _receiver.DisposeAsync();
         await _host.DisposeAsync();
     }

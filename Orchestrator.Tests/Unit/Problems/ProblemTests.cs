@@ -1,7 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Volumes;

@@ -139,8 +139,8 @@ internal static class ImageCatalog
         var copies = Copies(state).ToLookup(copy => copy.Name.Digest);
         foreach (var (spec, image) in needs)
         {
-            PushedReference.TryParse(image, out var name);
-            if (copies[name!.Digest].Of(image).DistinctBy(copy => copy.Node.Id).ToList() is not [var only]
+            if (!PushedReference.TryParse(image, out var name)
+                || copies[name.Digest].Of(image).DistinctBy(copy => copy.Node.Id).ToList() is not [var only]
                 || !only.Node.IsReady)
                 continue;
             var target = state.Nodes.Values.FirstOrDefault(node => node.Id != only.Node.Id && node.TakesTasks

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
-using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Templating;

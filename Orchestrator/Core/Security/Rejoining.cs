@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Orchestrator.Core.Model;
-using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Raft;
 using Orchestrator.Raft.Algorithm;

@@ -6,7 +6,6 @@ using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Plugins;

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Simulation.Raft;

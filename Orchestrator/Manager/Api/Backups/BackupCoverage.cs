@@ -1,6 +1,5 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Backups;

@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Security;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Problems;
 

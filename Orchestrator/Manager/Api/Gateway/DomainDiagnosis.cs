@@ -1,11 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Orchestrator.Contracts;
 using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Plugins;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Plugins;

@@ -3,7 +3,6 @@ using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Problems;
 

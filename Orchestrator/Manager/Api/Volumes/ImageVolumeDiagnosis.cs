@@ -1,5 +1,4 @@
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes;

@@ -1,7 +1,6 @@
 using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Manager.Api.Doctor;
 using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
