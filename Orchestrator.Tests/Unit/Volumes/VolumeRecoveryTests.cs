@@ -99,7 +99,6 @@ public sealed class VolumeRecoveryTests
     public void The_removal_of_a_node_warns_of_a_copy_that_it_has_not_reported_yet()
     {
         _cluster.Report("a", _ => new());
-        _cluster.Plane.Apply(Change.Update(Current with { IsLabelled = false }));
         _cluster.Plane.SetNodeState("a", NodeState.Down);
         Assert.That(NodeRemoval.Check(State, State.Nodes["a"], Caller.Local).Volumes, Is.EqualTo(["data"]));
     }

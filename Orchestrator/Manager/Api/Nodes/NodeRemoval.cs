@@ -17,9 +17,9 @@ internal static class NodeRemoval
     public static NodeRemovalDto Check(StateSnapshot state, Node node, Caller caller)
     {
         var view = new VolumeView(state);
-        // The node's last inventory may be older than a copy that it has never listed.
+        // The last inventory of a node that is not connected may be older than a copy.
         var copies = state.VolumesOn(node.Id)
-            .Where(copy => copy.IsActive && !(copy.IsLabelled && view.IsMissing(copy))
+            .Where(copy => copy.IsActive && !(node.IsReady && view.IsMissing(copy))
                 && caller.Has(new Permission(Verb.Read, "volume"), Namespaces.FromStored(copy.Namespace)))
             .ToList();
         var warnings = copies.ConvertAll(copy => WarningOf(copy, view.Describe(copy), caller));
