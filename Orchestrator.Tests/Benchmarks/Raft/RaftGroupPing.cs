@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
-using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Raft.Transport;
 

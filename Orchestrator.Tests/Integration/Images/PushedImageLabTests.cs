@@ -117,7 +117,11 @@ public sealed class PushedImageLabTests
         foreach (var host in Hosts)
         {
             await Eventually.Get("a pin", () => PinsAsync(host), pins => pins.Length > 0);
+            // The other tests need the lab's own images.
+            var busybox = await _cluster.Lab.DockerAsync(host, "create", "busybox:local", "true");
+            var nginx = await _cluster.Lab.DockerAsync(host, "create", "nginx:latest", "true");
             await _cluster.Lab.DockerAsync(host, "image", "prune", "-af");
+            await _cluster.Lab.DockerAsync(host, "rm", busybox, nginx);
             Assert.That(await TagsAsync(host), Has.None.Contains("unused"));
         }
         Assert.That((await _cluster.Manager.DockerAsync("ps", "-aq")).Succeeded(), Is.Empty);

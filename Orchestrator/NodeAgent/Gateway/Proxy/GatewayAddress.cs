@@ -1,5 +1,3 @@
-using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
-
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
 /// <summary>Tells clients on which port domains are served.</summary>
