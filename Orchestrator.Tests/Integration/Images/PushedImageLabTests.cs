@@ -118,10 +118,12 @@ public sealed class PushedImageLabTests
         {
             await Eventually.Get("a pin", () => PinsAsync(host), pins => pins.Length > 0);
             // The other tests need the lab's own images.
-            var busybox = await _cluster.Lab.DockerAsync(host, "create", "busybox:local", "true");
-            var nginx = await _cluster.Lab.DockerAsync(host, "create", "nginx:latest", "true");
+            var containers = new List<string>();
+            foreach (var image in (await TagsAsync(host)).Intersect(["busybox:local", "nginx:latest"]))
+                containers.Add(await _cluster.Lab.DockerAsync(host, "create", image, "true"));
             await _cluster.Lab.DockerAsync(host, "image", "prune", "-af");
-            await _cluster.Lab.DockerAsync(host, "rm", busybox, nginx);
+            foreach (var container in containers)
+                await _cluster.Lab.DockerAsync(host, "rm", container);
             Assert.That(await TagsAsync(host), Has.None.Contains("unused"));
         }
         Assert.That((await _cluster.Manager.DockerAsync("ps", "-aq")).Succeeded(), Is.Empty);
