@@ -16,7 +16,7 @@ export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
 parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations soak chaos benchmarks
-  database installation tutorial machines machine-stack)
+  database installation tutorial machines machine-stack reboots)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -223,6 +223,7 @@ run_native_part() {
     tutorial) script_test "$1" try_tutorial ;;
     machines) script_test "$1" scripts/machines/try-machines.sh "$SWARMNET_BINARY" ;;
     machine-stack) script_test "$1" scripts/machines/try-stack.sh "$SWARMNET_BINARY" ;;
+    reboots) script_test "$1" scripts/machines/try-reboots.sh "$SWARMNET_BINARY" ;;
   esac
 }
 

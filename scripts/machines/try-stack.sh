@@ -12,19 +12,6 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=scripts/machines/vm-steps.sh
 source scripts/machines/vm-steps.sh
 
-swarmnet() { # on a computer without a daemon; the first ssh in its PATH has the machines' key
-  # shellcheck disable=SC2016 # for the inner shell
-  timeout $((2 * patience)) scripts/vm client unshare --mount sh -c 'mount -t tmpfs run /run && exec "$@"' sh \
-    env -i HOME="$home" PATH="$home:/usr/bin:/bin" "$binary" "$@"
-}
-
-configure_ssh() {
-  printf '#!/bin/sh\nexec /usr/bin/ssh -F %s/config "$@"\n' "$home" >"$home/ssh"
-  chmod +x "$home/ssh"
-  printf '%s\n' "IdentityFile $(scripts/vm key)" 'IdentityAgent none' "UserKnownHostsFile $home/known" \
-    'StrictHostKeyChecking accept-new' >"$home/config"
-}
-
 page() { # page I NAME
   scripts/vm client curl -fsS -m 30 --noproxy '*' --cacert "$home/root.pem" --resolve "shop.test:443:10.90.0.$1" \
     "https://shop.test/cgi-bin/$2"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Functions for the tests on virtual machines (scripts/vm). Source it from the root of the repository.
+# shellcheck disable=SC2154 # the caller sets binary and home
 patience=300
 
 fail() { echo "${0##*/}: $*" >&2; exit 1; }
@@ -19,6 +20,19 @@ prepare_host() {
   ((EUID == 0)) || fail "must run as root"
   ! scripts/vm client true 2>/dev/null || fail "machines are up already; run: scripts/vm down"
   scripts/testing/need-packages.sh mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2 curl
+}
+
+swarmnet() { # on a computer without a daemon; the first ssh in its PATH has the machines' key
+  # shellcheck disable=SC2016 # for the inner shell
+  timeout $((2 * patience)) scripts/vm client unshare --mount sh -c 'mount -t tmpfs run /run && exec "$@"' sh \
+    env -i HOME="$home" PATH="$home:/usr/bin:/bin" "$binary" "$@"
+}
+
+configure_ssh() {
+  printf '#!/bin/sh\nexec /usr/bin/ssh -F %s/config "$@"\n' "$home" >"$home/ssh"
+  chmod +x "$home/ssh"
+  printf '%s\n' "IdentityFile $(scripts/vm key)" 'IdentityAgent none' "UserKnownHostsFile $home/known" \
+    'StrictHostKeyChecking accept-new' >"$home/config"
 }
 
 import_busybox() { # import_busybox I
