@@ -6,7 +6,10 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 /// <summary>One seed: a cluster in a bad world, where nothing wrong may happen; then in a good one, where all must come right.</summary>
 internal static class ClusterSimulation
 {
-    private const int ToldEvents = 400;
+    /// <summary>How many events the report of a failure shows; <c>EVENTS=n</c> shows more.</summary>
+    private static readonly int ToldEvents =
+        int.Parse(Environment.GetEnvironmentVariable("EVENTS") ?? "400", CultureInfo.InvariantCulture);
+
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2);
