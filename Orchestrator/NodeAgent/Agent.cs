@@ -56,13 +56,14 @@ public sealed partial class Agent : IDisposable
         _log = context.Loggers.For("Agents.Agent");
         var outbox = new StatusOutbox(context.Clock);
         _directory = new ContainerDirectory(context.Runtime, context.Clock);
-        var storage = new NodeStorage(context);
+        RunnerTable? runners = null;
+        var storage = new NodeStorage(context, () => runners!.Records());
         _monitor = new EngineMonitor(context, storage, new EngineEvents
         {
             Changed = () => _sessions!.Wake(), Recovered = Recover, Unavailable = outage => _worker!.Apply(outage),
         });
         _calls = new RuntimeCalls(context, _directory, () => _monitor.Current);
-        var runners = new RunnerTable(context, _calls, new TaskRunnerEvents
+        runners = new RunnerTable(context, _calls, new TaskRunnerEvents
         {
             Changed = TaskChanged,
             SaveNow = () => _file!.Save(),
@@ -82,7 +83,7 @@ public sealed partial class Agent : IDisposable
         };
         _images = new ImageAgent(context, storage, runners, _monitor.Suspect);
         _imageGuard = new ImageGuard(
-            context, storage.Images, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
+            context, storage, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
         storage.Images?.Changed = () =>
         {
             _monitor.TakeImages();

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Primitives;
 using Orchestrator.Raft.Algorithm;
@@ -93,6 +94,24 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         {
             throw new LogException(failure.Failure, failure.Message, failure);
         }
+    }
+
+    /// <summary>
+    /// Gives an empty state machine all that this member's log holds. After a restart, only a leader can confirm the
+    /// entries behind the snapshot, so the result may contain entries that are never committed.
+    /// </summary>
+    /// <exception cref="ProposalException">the node is stopping</exception>
+    /// <exception cref="LogException">an entry cannot be applied</exception>
+    public async Task ReadUnconfirmedAsync(IStateMachine machine, CancellationToken ct)
+    {
+        (Action<IBufferWriter<byte>> Write, ulong Index, ImmutableArray<LogEntry> Entries) captured = default;
+        await CallAsync(
+            core => captured = (_context.State.CaptureSnapshot(), AppliedIndex, core.EntriesAfter(AppliedIndex)), ct);
+        var (snapshot, copy) = (new ArrayBufferWriter<byte>(), new ReplicatedState(machine));
+        captured.Write!(snapshot);
+        copy.ReadSnapshot(captured.Index, snapshot.WrittenMemory)();
+        foreach (var entry in captured.Entries)
+            copy.Apply(entry);
     }
 
     /// <summary>When a key of the log's files was made or forgotten last.</summary>

@@ -60,7 +60,7 @@ write_rows() {
 }
 
 has_recovered() {
-  [[ $(swarmnet node ls) == *'3 managers, 3 reachable'* ]] || return
+  [[ $(swarmnet node ls 2>&1) == *'3 managers, 3 reachable'* ]] || return
   [[ $(swarmnet service ls --format '{{.Replicas}}') == $'1/1\n2/2' && $(servers_up) == 3 ]] || return
   request && sql 'select 1'
 }

@@ -52,6 +52,22 @@ public sealed class ManagerCertificateTests
         Assert.That(Renew(identity), Is.False, "once is enough");
     }
 
+    [TestCase(100, true)]
+    [TestCase(-10_000, false)]
+    public void A_certificate_from_the_future_is_renewed_unless_the_clock_is_before_the_CA(int daysOff, bool isRenewed)
+    {
+        WriteLog();
+        var identity = new LiveIdentity(_founder.Identity);
+        var right = _context;
+        _context = new HostContext(right.Options, new FakeTimeProvider(right.Now.AddDays(daysOff)), right.Logging);
+        Assert.That(Renew(identity), Is.EqualTo(isRenewed));
+
+        _context = right;
+
+        Assert.That(Renew(identity), Is.EqualTo(isRenewed));
+        Assert.That(identity.Current.Validity.Contains(right.Now), Is.True);
+    }
+
     [Test]
     public void A_worker_and_a_manager_whose_log_is_gone_cannot_renew_themselves()
     {
@@ -62,7 +78,7 @@ public sealed class ManagerCertificateTests
         Assert.That(Renew(identity, isManager: false), Is.False);
     }
 
-    private bool Renew(LiveIdentity identity, bool isManager = true) => ManagerCertificate.RenewExpired(
+    private bool Renew(LiveIdentity identity, bool isManager = true) => ManagerCertificate.RenewInvalid(
         new() { NodeId = identity.Current.NodeId.Value, AdvertiseAddress = Address, Manager = isManager }, identity,
         _context);
 

@@ -71,6 +71,43 @@ public sealed class DiskMonitorTests
     public void The_size_of_a_real_disk_matches_the_frameworks() =>
         Assert.That(DiskSpace.Of("/")?.TotalBytes, Is.EqualTo(new DriveInfo("/").TotalSize));
 
+    [Test]
+    public void The_local_disks_that_tasks_write_to_are_measured()
+    {
+        const string table = """
+            1 0 0:50 / / rw - overlay overlay rw
+            2 1 8:16 /pg /data rw,relatime master:1 - ext4 /dev/sdb rw
+            3 1 8:16 /wal /wal rw - ext4 /dev/sdb rw
+            4 1 0:60 / /shared rw - nfs4 server:/ rw
+            5 1 8:32 / /input ro - xfs /dev/sdc ro
+            """;
+        var assignment = Tasks.Assignments.Of();
+        Mount[] mounts =
+        [
+            new() { Type = MountType.Volume, Target = "/data/" }, new() { Type = MountType.Bind, Target = "/wal" },
+            new() { Type = MountType.Volume, Target = "/shared" },
+            new() { Type = MountType.Bind, Target = "/input", ReadOnly = true },
+        ];
+        var task = new TaskRecord
+        {
+            Assignment = assignment with
+            {
+                Template = new() { Container = assignment.Template.Container with { Mounts = [.. mounts] } },
+            },
+            Status = new() { State = TaskState.Running, Container = new() { Pid = 7 } },
+        };
+        var disks = MountedDisks.Of([task], _ => table).ToList();
+        var options = new AgentOptions
+        {
+            DataDirectory = "/data", Hostname = "a", ImageGcFreeDisk = new DaemonOptions().ImageGcFreeDisk,
+        };
+        var monitor = new DiskMonitor(options, () => []) { Read = _ => new(GiB, 0, 0, 0), Volumes = () => disks };
+
+        Assert.That(disks.Select(disk => disk.Path), Is.EqualTo(["/proc/7/root/data"]));
+        Assert.That(monitor.Measure().VolumePressure, Does.StartWith($"free space at /data in {assignment.TaskName}"));
+        Assert.That((monitor.Current.Pressure, monitor.Current.Full), Is.EqualTo(("", "")));
+    }
+
     private DiskMonitor Monitor(FreeSpaceThreshold? both = null)
     {
         var defaults = new DaemonOptions();

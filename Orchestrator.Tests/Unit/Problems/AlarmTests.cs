@@ -41,7 +41,13 @@ public sealed class AlarmTests : IDisposable
     public async Task One_surviving_manager_reports_the_loss_of_quorum_and_its_end()
     {
         Assert.That((await CreateAsync("--event", "problem.*")).ExitCode, Is.Zero);
-        QuorumAlarm[] alarms = [new(Context, _host.Group, new("m1")), new(Context, _host.Group, new("m2"))];
+        // As after a restart, only the log has the webhook.
+        var restarted = new HookContext(new StateStore(), _host.Proposer, _sender, _clock);
+        QuorumAlarm[] alarms =
+        [
+            new(restarted, _host.Group, new("m1"), _ => Task.FromResult(_host.State)),
+            new(Context, _host.Group, new("m2"), _ => Task.FromResult(_host.State)),
+        ];
         GroupMember[] members = [.. Enumerable.Range(1, 5).Select(number => FakeGroup.Member($"m{number}", number <= 2))];
         _host.Group.Status = FakeGroup.Of(null, members);
         await StepAsync(TimeSpan.Zero);

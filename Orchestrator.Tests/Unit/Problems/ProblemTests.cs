@@ -298,4 +298,22 @@ public sealed class ProblemTests
             _plane.Advance(TimeSpan.FromSeconds(1));
         }
     }
+
+    [Test]
+    public void A_firewall_that_drops_the_overlay_is_one_problem_of_its_node()
+    {
+        _plane.AddNode("n3");
+        Report("n1", 1, 2);
+        Report("n2", 2, 3, 1);
+        Report("n3", 3);
+        Assert.That(List().Single().Finding.What, Is.EqualTo("tasks on node n2 cannot reach tasks on n1, n3"));
+
+        _plane.SetNodeState("n2", NodeState.Down);
+        Assert.That(List().Select(problem => problem.Kind), Is.EqualTo([ProblemKind.Node]));
+
+        void Report(string name, int number, params int[] silent) => _plane.ChangeNode(name, node => node with
+        {
+            Number = number, Description = node.Description with { Networking = new() { SilentPeers = [.. silent] } },
+        });
+    }
 }

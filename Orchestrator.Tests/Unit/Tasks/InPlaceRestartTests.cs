@@ -30,6 +30,24 @@ internal sealed class InPlaceRestartTests
     }
 
     [Test]
+    public void A_kill_at_the_end_of_the_grace_period_outlasts_the_suspension([Values(0, 137)] int exitCode)
+    {
+        var story = Suspended();
+        story.RunWith(story.Container! with { ExitCode = exitCode });
+        story.After(Backup.Limit);
+        Assert.That((story.Status.Serves, story.Status.Suspension!.WasKilled), Is.EqualTo((true, exitCode == 137)));
+    }
+
+    [Test]
+    public void A_child_process_that_is_killed_for_memory_is_reported()
+    {
+        var story = Suspended();
+        story.After(Backup.Limit);
+        story.RunWith(story.Container! with { OutOfMemory = true });
+        Assert.That((story.Status.Serves, story.Status.OutOfMemoryAt.HasValue), Is.EqualTo((true, true)));
+    }
+
+    [Test]
     public void A_renewal_extends_a_suspension_but_does_not_repeat_it()
     {
         var story = Suspended();

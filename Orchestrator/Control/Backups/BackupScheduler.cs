@@ -1,3 +1,4 @@
+using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
@@ -46,6 +47,8 @@ internal static class BackupScheduler
     {
         ImmutableArray<string> overdue =
             [.. catalog.StatusOf(policy, now).Where(status => status.Overdue).Select(status => status.Volume)];
+        if (JobSchedule.WasClockCorrected(policy.ScheduledUntil, now))
+            return [Change.Update(policy with { ScheduledUntil = now })];
         if (!(DueAt(policy) <= now))
             return overdue.SequenceEqual(policy.Overdue) ? [] : [Change.Update(policy with { Overdue = overdue })];
         return

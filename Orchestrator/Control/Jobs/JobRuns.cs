@@ -131,7 +131,7 @@ internal static class JobRuns
     {
         if (schedule.NextAfter(plan.Now) is { } next)
             plan.WakeAt(next);
-        if (job.ScheduledUpTo is not { } from)
+        if (job.ScheduledUpTo is not { } from || JobSchedule.WasClockCorrected(from, plan.Now))
             return job with { ScheduledUpTo = plan.Now };
         if (schedule.LastBetween(from, plan.Now) is not { } due)
             return job;

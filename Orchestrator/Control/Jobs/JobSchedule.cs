@@ -24,6 +24,13 @@ public sealed class JobSchedule
     private JobSchedule(CronExpression[] expressions, TimeZoneInfo zone) =>
         (_expressions, _zone) = (expressions, zone);
 
+    /// <summary>
+    /// Whether a schedule has progressed under a clock that was far ahead, and must continue from now. After a smaller
+    /// step back it waits instead, so that no run is repeated.
+    /// </summary>
+    public static bool WasClockCorrected(DateTimeOffset progress, DateTimeOffset now) =>
+        progress - now > TimeSpan.FromHours(1);
+
     /// <summary>Gives a new or changed schedule the meaning of crontab; an unchanged one keeps its meaning.</summary>
     /// <param name="stored">null for a new service</param>
     public static ServiceSpec WithMeaning(ServiceSpec spec, ServiceSpec? stored)

@@ -1,5 +1,7 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
@@ -19,7 +21,24 @@ internal static class EngineUses
                 where refusal is not null
                 select KeyValuePair.Create(name, refusal)),
             Images = request.RemovesImages ? [.. inUse.Images()] : [],
+            IdleImages = request.RemovesImages ? [.. IdleImages(state)] : [],
             Mounts = [.. request.MountedVolumes.Select(name => CurrentCopies.On(state, node.Id, name))],
         };
+    }
+
+    /// <summary>Without the images that another service keeps running, under any name.</summary>
+    private static IEnumerable<string> IdleImages(StateSnapshot state)
+    {
+        var uses = FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
+            .Select(state.Service).OfType<Service>()
+            .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service, image))
+            .Where(use => PushedReference.IsPushed(use.image));
+        return uses.GroupBy(use => use.image.Split('@')[^1], StringComparer.Ordinal)
+            .Where(same => same.All(use => use.service.Spec.Mode.IsJob || IsIdle(use.service)))
+            .SelectMany(same => same.Where(use => IsIdle(use.service)).Select(use => use.image)).Distinct();
+
+        bool IsIdle(Service service) => service.Spec.Mode.IsJob
+            ? ServiceOptions.Schedule.Of(service.Spec).Length > 0
+            : state.PolicyOf(service)?.Clamp(0) == 0 || InUse.IsScaledToZero(state, service);
     }
 }

@@ -102,6 +102,7 @@ public static class Formats
     {
         { Status.StoredConditions: not null } or { CloneAddress.Length: > 0 } => Version05,
         { Description.Networking.FailingRoutes.IsEmpty: false } => Version05,
+        { Description.Networking.SilentPeers.IsEmpty: false } => Version05,
         { Description.Volumes: { } all } when all.Volumes.Any(one => one.Identity?.Successor is not null) => Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
@@ -193,6 +194,7 @@ public static class Formats
         { Status: { StoredDetails: not null } or { StoredTrial: not TrialHolder.None } } => Version05,
         { Status: { HasUnappliedUploads: true } or { AwaitsLongRequest: true } } => Version05,
         { Eviction.StoredCause: not StopCause.Unknown } or { Status.OutOfMemoryAt: not null } => Version05,
+        { Status.Suspension.WasKilled: true } => Version05,
         { StartsAfter: not null } or { IsIsolated: true } => DataSafety,
         { Status.IsPrimary: true } or { PromotionIndex: > 0 } => DataSafety,
         { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,

@@ -32,6 +32,7 @@ public static class LabelNames
     public const string Runtime = "swarmnet.runtime";
     public const string RuntimeError = "swarmnet.runtime-error";
     public const string Version = "swarmnet.version";
+    public const string VolumeDiskPressure = "swarmnet.volume-disk-pressure";
     public const string RestartFailures = "swarmnet.restart.failures";
     public const string RestartNotBefore = "swarmnet.restart.not-before";
     public const string RestartReplaces = "swarmnet.restart.replaces";
@@ -88,7 +89,7 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
-        Namespace, Service, Member, MemoryPressure, Inert,
+        Namespace, Service, Member, MemoryPressure, Inert, VolumeDiskPressure,
     ];
 }
 

@@ -24,6 +24,29 @@ internal static class AdvertisedAddress
         string address, LiveIdentity identity, TimeProvider time, CancellationToken ct) =>
         Foreign(address) is { } foreign && !await ReachesNodeAsync(foreign, identity, time, ct);
 
+    /// <summary>For a manager that listens already.</summary>
+    /// <returns>whether another host has the address and this identity; null while this node is not reached there
+    /// </returns>
+    public static async Task<bool?> HasOriginalAsync(
+        string address, LiveIdentity identity, TimeProvider time, CancellationToken ct)
+    {
+        if (Foreign(address) is not { } foreign)
+            return false;
+        if (!await ReachesNodeAsync(foreign, identity, time, ct))
+            return null;
+        using var client = ClusterConnector.ForNode(identity, time).CreateStreamingClient(address, ConnectLimit);
+        (client.Timeout, client.DefaultRequestVersion) = (ConnectLimit, HttpVersion.Version20);
+        try
+        {
+            return await client.GetStringAsync(new Uri(GroupPaths.Process, UriKind.Relative), ct)
+                != GroupEndpoints.ProcessToken;
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !ct.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
     /// <returns>null if the address is one of this host's</returns>
     private static IPEndPoint? Foreign(string address) =>
         IPEndPoint.TryParse(address, out var parsed) && !IPAddress.IsLoopback(parsed.Address)

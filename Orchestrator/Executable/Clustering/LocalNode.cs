@@ -44,6 +44,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly Departure _departure;
     private readonly WorkerRejoin _rejoin;
     private readonly RoleLoop _roles;
+    private readonly IdentityWatch _identityWatch;
     private readonly FactsReader _facts;
     private readonly RegistryClient _registries;
     private readonly LocalNetworks _networks;
@@ -68,6 +69,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _departure = new Departure(context, _logger);
         _rejoin = new WorkerRejoin(context, _logger);
         _roles = new RoleLoop(context, _stateFile, () => _membership, _logger);
+        _identityWatch = new IdentityWatch(context.Time);
         _host = HostDescription.Read(context.Options);
         _facts = new FactsReader(context, () => new PosixDisk());
         _registries = new RegistryClient(context.Options.InsecureRegistries, context.Time);
@@ -128,7 +130,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             return;
         }
         var identity = new LiveIdentity(NodeSetup.Load(_identities, _paths.Root));
-        if (ManagerCertificate.RenewExpired(state, identity, _context))
+        if (ManagerCertificate.RenewInvalid(state, identity, _context))
             _identities.Save(identity.Current);
         (state, var manager) = await _roles.ResumeAsync(state, identity);
         Activate(state, identity, manager);
@@ -467,14 +469,35 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryKeepRoleAsync(CancellationToken ct)
     {
+        // The probe may take seconds, which commands must not wait for.
+        var clone = _membership is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
         using var turn = await EnterAsync(ct);
         if (_membership is not { } current)
             return true;
+        if (current == clone)
+            await _departure.TryStopTasksAsync(clone, ct);
+        if (current == clone || _identityWatch.HasInvalidCertificate(current))
+            return await TryRestartAsync(current);
         var before = current.Manager;
         var done = await _roles.StepAsync(current, () => Serve(null), ct);
         if (current.Manager != before)
             Serve(current.Manager);
         return done;
+    }
+
+    private async Task<bool> TryRestartAsync(RunningNode node)
+    {
+        (_api.Manager, _membership) = (null, null);
+        await node.DisposeAsync();
+        try
+        {
+            await ResumeOrEndAsync();
+            return true;
+        }
+        catch (ApiException)
+        {
+            return false; // the daemon is exiting
+        }
     }
 
     private void Serve(RunningManager? manager) => _api.Manager = manager is null ? null : ContextOf(manager);

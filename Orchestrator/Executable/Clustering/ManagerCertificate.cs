@@ -10,20 +10,20 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Executable.Clustering;
 
 /// <summary>
-/// Renews the certificate of a manager that was off for so long that it has expired: no node would talk to it, and
-/// nobody else could renew it. The manager has the key of the CA itself, in its log: it is read before that is opened,
-/// since a group whose certificates have all expired agrees on nothing, and so confirms no entry of it.
+/// Renews a manager's certificate that has expired, or was issued under a wrong clock and is not valid yet. No node
+/// would accept it, so only the manager itself can. The CA's key is read from the log before the log is opened,
+/// because a group whose certificates are all invalid confirms no entry.
 /// </summary>
 internal static partial class ManagerCertificate
 {
     /// <summary>Before the manager starts.</summary>
     /// <returns>true when the identity was replaced, and has to be stored</returns>
     /// <exception cref="LogException">the log cannot be used</exception>
-    public static bool RenewExpired(StoredNode node, LiveIdentity identity, HostContext context)
+    public static bool RenewInvalid(StoredNode node, LiveIdentity identity, HostContext context)
     {
         var old = identity.Current;
         var log = new DataPaths(context.Options.DataDirectory).Log;
-        if (!node.Manager || old.Validity.NotAfter > context.Now || !RaftStorage.HoldsMember(log))
+        if (!node.Manager || old.Validity.Contains(context.Now) || !RaftStorage.HoldsMember(log))
             return false;
         var logger = context.Logging.For("NodeMembership.ManagerCertificate");
         var store = new StateStore();
@@ -32,12 +32,19 @@ internal static partial class ManagerCertificate
             new RaftContext(store, logger, context.Time) { Ids = context.Ids, Seal = context.Seal });
         if (store.Current.Cluster is not { } cluster)
             return false;
-        identity.Replace(CaRotations.SelfIssue(cluster, old.Peer, context.Now));
-        LogRenewed(logger, old.Validity.NotAfter, identity.Current.Validity.NotAfter);
+        try
+        {
+            identity.Replace(CaRotations.SelfIssue(cluster, old.Peer, context.Now));
+        }
+        catch (PeerException e) when (e.Problem == PeerProblem.Clock)
+        {
+            return false; // the certificate may be valid once the clock is right
+        }
+        LogRenewed(logger, old.Validity, identity.Current.Validity.NotAfter);
         return true;
     }
 
     [LoggerMessage(LogLevel.Warning,
-        "this manager's certificate expired at {Expired} while it was offline; the new one is valid until {End}")]
-    private static partial void LogRenewed(ILogger logger, DateTimeOffset expired, DateTimeOffset end);
+        "this manager's certificate was only valid from {Old}; the new one is valid until {End}")]
+    private static partial void LogRenewed(ILogger logger, Validity old, DateTimeOffset end);
 }

@@ -194,7 +194,21 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     {
         using var sender = HookSender.ForGroup(Node, _context.Time);
         var hooks = new HookContext(Store, Proposer, sender, _context.Time) { Plugins = _context.Plugins };
-        await new QuorumAlarm(hooks, Group, self).RunAsync(ct);
+        await new QuorumAlarm(hooks, Group, self, ReadUnconfirmedAsync).RunAsync(ct);
+    }
+
+    private async Task<StateSnapshot> ReadUnconfirmedAsync(CancellationToken ct)
+    {
+        var copy = new StateStore();
+        try
+        {
+            await Node.ReadUnconfirmedAsync(copy, ct);
+            return copy.Current;
+        }
+        catch (Exception e) when (e is ProposalException or LogException)
+        {
+            return Store.Current;
+        }
     }
 
     private async Task CopyHistoryAsync(LiveIdentity identity, CancellationToken ct)

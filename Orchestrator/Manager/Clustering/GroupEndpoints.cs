@@ -13,6 +13,9 @@ internal static class GroupEndpoints
 {
     private const int MaxBodyBytes = 4 * 1024;
 
+    /// <summary>Tells this daemon from one on a clone of its host, which has the same certificate.</summary>
+    public static string ProcessToken { get; } = Guid.NewGuid().ToString();
+
     /// <param name="routes">of the cluster's port only</param>
     /// <param name="admission">null while this host takes no part in the managers' group</param>
     public static void Map(IEndpointRouteBuilder routes, Func<GroupAdmission?> admission)
@@ -21,6 +24,8 @@ internal static class GroupEndpoints
             .Requires(Verb.Read, "raft-member");
         routes.MapPost(GroupPaths.Join, context => AnswerAsync(context, admission, JoinAsync))
             .Requires(Verb.Create, "raft-member");
+        routes.MapGet(GroupPaths.Process, context => context.Response.WriteAsync(ProcessToken))
+            .Requires(Verb.Read, "raft-member");
     }
 
     private static Task<RaftGroup> DescribeAsync(HttpContext context, GroupAdmission group, PeerIdentity peer) =>

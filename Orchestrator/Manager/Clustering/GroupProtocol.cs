@@ -18,6 +18,9 @@ public static class GroupPaths
     /// one with another address gets this one, and else nothing changes: it may be asked as often as one likes.
     /// </summary>
     public const string Join = "/swarmnet/v1/raft/join";
+
+    /// <summary>GET, on any manager: → <see cref="GroupEndpoints.ProcessToken"/>.</summary>
+    public const string Process = "/swarmnet/v1/raft/process";
 }
 
 /// <summary>A manager wants to belong to the group, under this address. Its certificate says whose it is.</summary>

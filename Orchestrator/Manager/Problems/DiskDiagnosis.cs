@@ -14,4 +14,8 @@ internal static class DiskDiagnosis
     public static Finding AlmostFull(string node, string reason) => new(
         Severity.Warn, "disk", $"the disk of {node} will soon be full: {reason}",
         "removing unneeded images has not freed enough space", $"{Remedy}enlarge the disk");
+
+    public static Finding OfVolume(string node, string reason) => new(
+        Severity.Warn, "disk", $"a disk with a volume on {node} will soon be full: {reason}",
+        "the task's writes fail once it is full", "delete data in the volume, or enlarge its disk");
 }

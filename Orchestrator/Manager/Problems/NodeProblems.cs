@@ -79,6 +79,8 @@ internal static class NodeProblems
             yield return Problem.Of(ProblemKind.Disk, node, full) with { MayBeTransient = false };
         else if (labels.TryGetValue(LabelNames.DiskPressure, out var shortage))
             yield return Problem.Of(ProblemKind.Disk, node, DiskDiagnosis.AlmostFull($"node {name}", shortage));
+        else if (labels.TryGetValue(LabelNames.VolumeDiskPressure, out shortage))
+            yield return Problem.Of(ProblemKind.Disk, node, DiskDiagnosis.OfVolume($"node {name}", shortage));
         if (MemoryDiagnosis.Of($"node {name}", MemoryPressure.Of(node)) is { } pressure)
             yield return Problem.Of(ProblemKind.Memory, node, pressure);
     }

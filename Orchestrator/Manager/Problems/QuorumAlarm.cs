@@ -8,7 +8,9 @@ namespace Orchestrator.Manager.Problems;
 /// Runs on every manager, and reports the loss of quorum to the webhooks. Nothing can be stored then, so these events
 /// are not in the history, and a manager that restarts forgets what it has sent.
 /// </summary>
-internal sealed class QuorumAlarm(HookContext context, IManagerGroup group, NodeId self)
+/// <param name="readLog">returns the state with the entries that no leader has confirmed since the start</param>
+internal sealed class QuorumAlarm(
+    HookContext context, IManagerGroup group, NodeId self, Func<CancellationToken, Task<StateSnapshot>> readLog)
 {
     public static readonly TimeSpan Delay = TimeSpan.FromSeconds(30);
 
@@ -19,6 +21,9 @@ internal sealed class QuorumAlarm(HookContext context, IManagerGroup group, Node
 
     private DateTimeOffset? _lostAt;
     private ClusterEvent? _opened;
+
+    /// <summary>Read once for each loss of quorum.</summary>
+    private StateSnapshot? _state;
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -32,11 +37,11 @@ internal sealed class QuorumAlarm(HookContext context, IManagerGroup group, Node
     /// <summary>A failed delivery is retried by the next step.</summary>
     internal async Task StepAsync(CancellationToken ct)
     {
-        var (state, status, now) = (context.Store.Current, group.Status, context.Time.GetUtcNow());
+        var (status, now) = (group.Status, context.Time.GetUtcNow());
         if (status.Leader is not null)
         {
             _lostAt = null;
-            await ResolveAsync(state, now, ct);
+            await ResolveAsync(now, ct);
             return;
         }
         _lostAt ??= now;
@@ -45,6 +50,7 @@ internal sealed class QuorumAlarm(HookContext context, IManagerGroup group, Node
             member is { Votes: true, IsReachable: true } && string.CompareOrdinal(member.Node.Value, self.Value) < 0);
         if (now - _lostAt < Delay || !isReporter || status.MemberOf(self) is not { Votes: true })
             return;
+        var state = _state ??= await readLog(ct);
         var problem = NodeProblems.OfQuorum(state, status);
         _opened ??= new ClusterEvent
         {
@@ -56,9 +62,9 @@ internal sealed class QuorumAlarm(HookContext context, IManagerGroup group, Node
         _told.UnionWith(await SendAsync(state, untold, _opened, ct));
     }
 
-    private async Task ResolveAsync(StateSnapshot state, DateTimeOffset now, CancellationToken ct)
+    private async Task ResolveAsync(DateTimeOffset now, CancellationToken ct)
     {
-        if (_opened is not { } opened)
+        if (_opened is not { } opened || _state is not { } state)
             return;
         var resolved = opened with
         {
@@ -68,7 +74,7 @@ internal sealed class QuorumAlarm(HookContext context, IManagerGroup group, Node
         var told = state.Hooks.Values.Where(hook => _told.Contains(hook.Id)).ToList();
         _told.IntersectWith(told.Select(hook => hook.Id).Except(await SendAsync(state, told, resolved, ct)));
         if (_told.Count == 0)
-            _opened = null;
+            (_opened, _state) = (null, null);
     }
 
     /// <returns>the webhooks that have the event now, or do not want it</returns>

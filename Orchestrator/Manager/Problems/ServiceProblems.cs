@@ -9,7 +9,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>The problems of the tasks of services. Pure; one instance for each list.</summary>
+/// <summary>Services that lack replicas or keep crashing. Pure; one instance for each list.</summary>
 internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>A task may pull its image, wait for its dependencies and start for this long.</summary>
@@ -21,8 +21,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>How long a killed task remains a problem.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromHours(1);
 
-    private const string Check = "services";
-    private const int KilledExitCode = 128 + 9;
+    public const string Check = "services";
 
     /// <summary>Each explanation examines every node.</summary>
     private const int MaxExplained = 20;
@@ -30,20 +29,9 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private Explainer? _explainer;
     private int _explained;
 
-    public IEnumerable<Problem> All()
-    {
-        foreach (var service in state.Services.Values)
-        {
-            var tasks = state.TasksOf(service.Id).Values;
-            Problem?[] problems =
-            [
-                OfNoNode(service, tasks) ?? OfReplicas(service), OfMemory(service, tasks),
-                OfGracePeriod(service, tasks), OfPlacement(service, tasks),
-            ];
-            foreach (var problem in problems.OfType<Problem>())
-                yield return problem;
-        }
-    }
+    public IEnumerable<Problem> All() => state.Services.Values
+        .Select(service => OfNoNode(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
+        .OfType<Problem>();
 
     /// <summary><c>web</c>, or <c>web in namespace shop</c></summary>
     public static string NameOf(Service service) =>
@@ -190,70 +178,4 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         + (service.PreviousRevision is null
             ? ""
             : $"\nto undo the last update, run swarmnet service rollback {ArgumentsOf(service)}");
-
-    private Problem? OfMemory(Service service, IEnumerable<ServiceTask> tasks)
-    {
-        var resources = service.Spec.Template.Resources;
-        var killed = tasks.FirstOrDefault(task => OutOfMemoryAt(task) > now - Memory
-            && MemoryOf(state.SpecOf(task).Template.Resources) == MemoryOf(resources));
-        if (killed is null)
-            return null;
-        var limit = MemoryOf(resources).Limit;
-        var finding = new Finding(Severity.Warn, Check,
-            $"a task of service {NameOf(service)} was killed for lack of memory",
-            limit > 0
-                ? $"{state.NameOf(killed)} has a limit of {Amounts.OfBytes(limit)}"
-                : $"the node of {state.NameOf(killed)} ran out of memory",
-            limit > 0
-                ? $"run swarmnet service update --limit-memory {2 * (limit >> 20)}m {ArgumentsOf(service)}"
-                : "see swarmnet top -A, and set --reserve-memory and --limit-memory for the largest services");
-        return Problem.Of(ProblemKind.OutOfMemory, service, finding) with { MayBeTransient = false };
-
-        static DateTimeOffset? OutOfMemoryAt(ServiceTask task) =>
-            task.Status.OutOfMemoryAt ?? (task.Status.Details.IsOutOfMemory ? task.Meta.UpdatedAt : null);
-
-        static (long Limit, long Reservation) MemoryOf(ResourceRequirements? resources) =>
-            (resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0);
-    }
-
-    private Problem? OfGracePeriod(Service service, IEnumerable<ServiceTask> tasks)
-    {
-        var container = service.Spec.Template.Container;
-        var grace = container.StopGracePeriod ?? Defaults.StopGracePeriod;
-        var stopped = tasks.Where(task => task.Status is { State: TaskState.Shutdown, Container.ExitCode: not null })
-            .MaxBy(task => task.Meta.UpdatedAt);
-        if (stopped?.Status.Container!.ExitCode != KilledExitCode || now - stopped.Meta.UpdatedAt >= Memory
-            || grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9"
-            || StopOf(state.SpecOf(stopped).Template.Container) != StopOf(container))
-            return null;
-        var init = container.Init == true ? "" : " --init";
-        var finding = new Finding(Severity.Warn, Check,
-            $"a task of service {NameOf(service)} was killed at the end of its stop grace period",
-            $"{state.NameOf(stopped)} did not exit within {grace.TotalSeconds:0} s, so it may have lost work",
-            "make the program exit on its stop signal, or run swarmnet service update"
-            + $"{init} --stop-grace-period {Math.Max(60, 2 * grace.TotalSeconds):0}s {ArgumentsOf(service)}");
-        return Problem.Of(ProblemKind.GracePeriod, service, finding) with { MayBeTransient = false };
-
-        static (TimeSpan?, string, bool?) StopOf(ContainerSpec spec) =>
-            (spec.StopGracePeriod, spec.StopSignal, spec.Init);
-    }
-
-    /// <summary>Only if the fix would move a task.</summary>
-    private Problem? OfPlacement(Service service, IEnumerable<ServiceTask> tasks)
-    {
-        if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2)
-            return null;
-        var wanted = tasks.Where(task => task.Desired <= TaskState.Complete);
-        if (wanted.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
-            return null;
-        // The fix names the service, which also moves tasks that read host files.
-        if (wanted.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
-                .Any(task => LocalData.Has(state, task))
-            || MoveObstacle.Of(state, service, withLocalData: true) is not null
-            || Rebalancer.Plan(state, new([service], int.MaxValue, WithLocalData: true), now).Moves.IsEmpty)
-            return null;
-        return Problem.Of(ProblemKind.Placement, service, new(Severity.Warn, Check,
-            $"all replicas of service {NameOf(service)} run on node {state.Node(only)?.Description.Hostname}",
-            "the service is unavailable if that node fails", $"run swarmnet rebalance {ArgumentsOf(service)}"));
-    }
 }

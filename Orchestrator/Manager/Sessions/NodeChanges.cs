@@ -28,8 +28,8 @@ internal static class NodeChanges
             description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
         if (state.Level < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
             description = description with { Networking = failing with { ProxyError = "" } };
-        if (state.Level < Formats.Version05 && description.Networking is { FailingRoutes.IsEmpty: false } observed)
-            description = description with { Networking = observed with { FailingRoutes = [] } };
+        if (state.Level < Formats.Version05 && description.Networking is { } observed)
+            description = description with { Networking = observed with { FailingRoutes = [], SilentPeers = [] } };
         // An older leader would ignore it, and older managers would derive other events.
         if (state.Level < Formats.Usage)
             description = description.WithMemoryPressure("");

@@ -269,7 +269,9 @@ internal static class StatusDecision
     private static TaskStatus Limited(TaskStatus status, int level) => status with
     {
         Notice = level < Formats.Images ? "" : Limited(status.Notice),
-        Suspension = level < Formats.DataSafety ? null : status.Suspension,
+        Suspension = level < Formats.DataSafety || status.Suspension is not { } suspension
+            ? null
+            : suspension with { WasKilled = suspension.WasKilled && level >= Formats.Version05 },
         IsRestarting = level >= Formats.DataSafety && status.IsRestarting,
         IsPrimary = level >= Formats.DataSafety && status.IsPrimary,
         Restarts = level < Formats.DataSafety ? 0 : status.Restarts,

@@ -6,7 +6,8 @@ namespace Orchestrator.NodeAgent.Images;
 /// </summary>
 /// <param name="Pressure">unneeded images should be removed</param>
 /// <param name="Full">the node takes no new tasks</param>
-internal sealed record DiskCondition(string Pressure = "", string Full = "");
+/// <param name="VolumePressure">a disk that tasks write to will soon be full</param>
+internal sealed record DiskCondition(string Pressure = "", string Full = "", string VolumePressure = "");
 
 /// <summary>Compares the free space of the node's directories with its thresholds.</summary>
 internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>> directories)
@@ -23,35 +24,42 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
 
     public Func<string, DiskSpace?> Read { get; init; } = DiskSpace.Of;
 
+    public Func<IEnumerable<MountedDisk>> Volumes { get; init; } = () => [];
+
     public DiskCondition Measure()
     {
         var before = _current;
-        var full = FindShortage(options.MinFreeDisk, 1, before.Full.Length > 0);
-        var pressure = FindShortage(options.ImageGcFreeDisk, PressureFactor, before.Pressure.Length > 0);
+        var own = directories().Select(directory => new MountedDisk(directory, directory)).ToList();
+        var full = FindShortage(own, options.MinFreeDisk, 1, before.Full.Length > 0);
+        var pressure = FindShortage(own, options.ImageGcFreeDisk, PressureFactor, before.Pressure.Length > 0);
+        var ofVolumes = pressure.Length > 0
+            ? "" // most volumes are on these disks
+            : FindShortage(Volumes(), options.ImageGcFreeDisk, PressureFactor, before.VolumePressure.Length > 0);
         var collects = options.ImageGcFreeDisk is { Percent: > 0, Bytes: > 0 };
-        return _current = new DiskCondition(pressure.Length == 0 && collects ? full : pressure, full);
+        return _current = new DiskCondition(pressure.Length == 0 && collects ? full : pressure, full, ofVolumes);
     }
 
     /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>
     public bool HasRoom(string directory, long bytes) =>
         Read(directory) is not { } space || space.FreeBytes - bytes >= options.MinFreeDisk.BytesOf(space.TotalBytes);
 
-    private string FindShortage(FreeSpaceThreshold threshold, long inodeFactor, bool wasShort)
+    private string FindShortage(
+        IEnumerable<MountedDisk> disks, FreeSpaceThreshold threshold, long inodeFactor, bool wasShort)
     {
         if (threshold is not { Percent: > 0, Bytes: > 0 })
             return "";
         var margin = wasShort ? Recovery : 1;
-        foreach (var directory in directories())
+        foreach (var (path, name) in disks)
         {
-            if (Read(directory) is not { } space)
+            if (Read(path) is not { } space)
                 continue;
             var bytes = threshold.BytesOf(space.TotalBytes);
             if (space.FreeBytes < bytes * margin)
-                return $"free space at {directory} fell below {Amounts.OfBytes(bytes)}";
+                return $"free space at {name} fell below {Amounts.OfBytes(bytes)}";
             var inodes = Math.Min(FullInodes, space.TotalInodes / 100) * inodeFactor;
             // A file system without an inode limit may report an unsigned count that is negative as a long.
             if (inodes > 0 && space.FreeInodes >= 0 && space.FreeInodes < inodes * margin)
-                return $"free inodes at {directory} fell below {inodes}";
+                return $"free inodes at {name} fell below {inodes}";
         }
         return "";
     }

@@ -5,10 +5,9 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Images;
 
 /// <summary>Protects the pushed images that the cluster needs, and notices those that were removed anyway.</summary>
-/// <param name="images">null for a runtime without images</param>
 /// <param name="readUse">asks the leader; returns null if none responds</param>
 internal sealed partial class ImageGuard(
-    AgentContext agent, IImageStore? images, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)
+    AgentContext agent, NodeStorage storage, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)
 {
     /// <summary>Short at first, because a deployment usually follows a push.</summary>
     private static readonly Backoff Interval = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), Jitter: 0);
@@ -26,6 +25,7 @@ internal sealed partial class ImageGuard(
     /// <summary>Until cancelled. A node without pushed images sends no request.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
+        var images = storage.Images;
         for (var mayHavePins = false; images is not null;)
         {
             if (images.Pushed.IsEmpty && !mayHavePins)
@@ -41,7 +41,13 @@ internal sealed partial class ImageGuard(
     /// <summary>The node leaves its cluster. Call it after the session has ended.</summary>
     /// <exception cref="RuntimeException">the engine does not respond</exception>
     public Task ReleaseAsync(CancellationToken ct) =>
-        images is { Pushed.IsEmpty: false } ? images.ProtectAsync([], ct) : Task.CompletedTask;
+        storage.Images is { Pushed.IsEmpty: false } images ? ProtectAsync(images, new(), ct) : Task.CompletedTask;
+
+    private async Task ProtectAsync(IImageStore store, EngineUse use, CancellationToken ct)
+    {
+        await store.ProtectAsync(use.Images.Select(used => used.Image), ct);
+        await store.ArchiveAsync(use.IdleImages, storage.Disks.HasRoom, ct);
+    }
 
     private async Task<bool> TryProtectAsync(IImageStore store, CancellationToken ct)
     {
@@ -50,7 +56,7 @@ internal sealed partial class ImageGuard(
             await store.RefreshAsync(ct);
             if (await readUse(new EngineUseRequest { RemovesImages = true }, ct) is not { } use)
                 return false;
-            await store.ProtectAsync(use.Images.Select(used => used.Image), ct);
+            await ProtectAsync(store, use, ct);
             return true;
         }
         catch (RuntimeException e)

@@ -1,16 +1,20 @@
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Images;
 
 /// <summary>A node's images and disks, which it reports to the managers as engine labels.</summary>
 internal sealed class NodeStorage
 {
-    public NodeStorage(AgentContext agent)
+    public NodeStorage(AgentContext agent, Func<IEnumerable<TaskRecord>> tasks)
     {
         Images = (agent.Runtime as IImageRuntime)?.Images;
-        Disks = new DiskMonitor(agent.Options, () => [.. Images?.Directories ?? [], agent.Options.DataDirectory]);
+        Disks = new DiskMonitor(agent.Options, () => [.. Images?.Directories ?? [], agent.Options.DataDirectory])
+        {
+            Volumes = () => MountedDisks.Of(tasks()),
+        };
     }
 
     /// <summary>Null for a runtime without images.</summary>
@@ -21,12 +25,14 @@ internal sealed class NodeStorage
     public NodeDescription AddTo(NodeDescription description)
     {
         var labels = PushedImage.WithoutLabels(description.EngineLabels)
-            .Remove(LabelNames.DiskPressure).Remove(LabelNames.DiskFull);
+            .Remove(LabelNames.DiskPressure).Remove(LabelNames.DiskFull).Remove(LabelNames.VolumeDiskPressure);
         var disks = Disks.Current;
         if (disks.Pressure.Length > 0)
             labels = labels.Add(LabelNames.DiskPressure, disks.Pressure);
         if (disks.Full.Length > 0)
             labels = labels.Add(LabelNames.DiskFull, disks.Full);
+        if (disks.VolumePressure.Length > 0)
+            labels = labels.Add(LabelNames.VolumeDiskPressure, disks.VolumePressure);
         if (Images is not null)
             labels = labels.Add(PushedImage.SupportLabel, "true").Add(PeerImage.SupportLabel, "true")
                 .SetItems(Images.Requested.Select(image => image.ToLabel()))

@@ -15,8 +15,9 @@ namespace Orchestrator.NodeAgent.Networks;
 /// made goes on without it.
 /// </summary>
 /// <remarks>
-/// Three loops. Connections depend on the first one, which therefore never waits for the disk or for a slow program.
+/// Four loops. Connections depend on the first one, which therefore never waits for the disk or for a slow program.
 /// The second one passes what the first has applied on to the proxy, and then acknowledges it. The third does the rest.
+/// The fourth probes other nodes.
 /// </remarks>
 public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 {
@@ -157,7 +158,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task[] loops = [CarryAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token)];
+        Task[] loops =
+            [CarryAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token), ProbePeersAsync(stop.Token)];
         await Task.WhenAny(loops);
         await stop.CancelAsync();
         await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -401,6 +403,28 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 _obstacle = e.Message;
                 Refuse(e);
             }
+        }
+    }
+
+    private async Task ProbePeersAsync(CancellationToken ct)
+    {
+        var monitor = new PeerMonitor();
+        while (true)
+        {
+            await Task.Delay(monitor.Pause, _time, ct);
+            var wishes = Volatile.Read(ref _wishes);
+            ImmutableArray<int> silent = [];
+            try
+            {
+                if (!_removed && wishes.NeedARouter && _work is { } work)
+                    silent = await monitor.ProbeAsync(work.Space, wishes.View, _time, ct);
+            }
+            catch (NetworkException)
+            {
+                // The other loops report and repair a broken router.
+            }
+            Describe(before =>
+                before.SilentPeers.SequenceEqual(silent) ? before : before with { SilentPeers = silent });
         }
     }
 

@@ -45,11 +45,15 @@ public interface IImageStore
 
     Task UntagAsync(string tag, CancellationToken ct);
 
-    /// <summary>Forgets the images that others have removed.</summary>
+    /// <summary>Forgets the images that others have removed, or loads them from their archives.</summary>
     Task RefreshAsync(CancellationToken ct);
 
     /// <summary>Keeps the engine's prune from removing the pushed ones among these images, and no others.</summary>
     Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct);
+
+    /// <summary>Keeps copies of these pushed images outside the engine, and of no others.</summary>
+    /// <param name="hasRoom">whether a directory has room for this many bytes</param>
+    Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasRoom, CancellationToken ct);
 
     /// <summary>Removes unneeded images, oldest first.</summary>
     /// <param name="shouldRemove">asked before each removal, with whether the image was pushed</param>

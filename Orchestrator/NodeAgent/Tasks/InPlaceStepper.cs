@@ -95,7 +95,12 @@ internal static class InPlaceStepper
 
         Step.Report Enter(SuspensionPhase phase, string error) => new(task.Status.WithError(error) with
         {
-            Suspension = progress with { Phase = phase },
+            Suspension = progress with
+            {
+                Phase = phase,
+                WasKilled = progress.WasKilled
+                    || seen.Container is { ExitCode: ContainerStatus.KilledExitCode, OutOfMemory: false },
+            },
             Container = new ContainerStatus { ContainerId = task.ContainerId },
             Containers = new PodView(task, seen).Statuses,
         });

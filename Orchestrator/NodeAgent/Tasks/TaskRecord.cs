@@ -160,7 +160,7 @@ public sealed record TaskRecord
             HasUnappliedUploads = HasUnappliedUploads,
             OutOfMemoryAt = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true }
                 ? next.Timestamp
-                : Status.OutOfMemoryAt,
+                : next.OutOfMemoryAt ?? Status.OutOfMemoryAt,
             // Without details, the managers would derive them from the text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,

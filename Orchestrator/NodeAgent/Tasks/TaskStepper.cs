@@ -221,6 +221,7 @@ public static class TaskStepper
             Suspension = known.Suspension,
             Restarts = known.Restarts,
             IsPrimary = task.IsPrimary,
+            OutOfMemoryAt = known.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // of a child process
             ImageVolumes = UncoveredVolumes.Of(task, seen),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
         };
@@ -236,7 +237,7 @@ public static class TaskStepper
             };
         status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
         status = TaskTrial.Apply(task, status, now);
-        if (status.State != known.State || !task.IsKnownAs(status))
+        if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
             return new Step.Report(status);
         if (question is null)
             return TaskTrial.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);

@@ -156,6 +156,10 @@ internal sealed class RaftCore
     /// <summary>The state has everything up to <paramref name="index"/>.</summary>
     public void Applied(ulong index) => _state.SetApplied(index);
 
+    /// <summary>The entries after an index that is applied, committed or not.</summary>
+    public ImmutableArray<LogEntry> EntriesAfter(ulong index) =>
+        _state.Log.Slice(index + 1, _state.Log.Last.Index, int.MaxValue, int.MaxValue);
+
     /// <summary>A snapshot of this member's own state is durable.</summary>
     /// <param name="position">what it stands for: applied</param>
     /// <param name="keepFrom">entries below are not wanted in memory any more, if the snapshot has them</param>

@@ -31,6 +31,9 @@ public sealed record EngineUse
     [Key(1)] public ImmutableArray<UsedImage> Images { get; init; } = [];
 
     [Key(2)] public ImmutableArray<ResolvedVolume> Mounts { get; init; } = [];
+
+    /// <summary>The pushed images of services that may have no running task for a long time.</summary>
+    [Key(3)] public ImmutableArray<string> IdleImages { get; init; } = [];
 }
 
 [MessagePackObject]

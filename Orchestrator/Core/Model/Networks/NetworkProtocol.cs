@@ -344,4 +344,7 @@ public sealed record NodeNetworking
 
     /// <inheritdoc cref="ProxyReport.FailingRoutes"/>
     [Key(7)] public ImmutableArray<string> FailingRoutes { get; init; } = [];
+
+    /// <summary>The numbers of the probed nodes that do not respond on the path of the tasks' traffic.</summary>
+    [Key(8)] public ImmutableArray<int> SilentPeers { get; init; } = [];
 }

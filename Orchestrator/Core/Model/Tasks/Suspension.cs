@@ -39,6 +39,9 @@ public sealed record SuspensionStatus
 
     /// <summary>When the node began to stop the task, by the node's clock.</summary>
     [Key(2)] public DateTimeOffset Since { get; init; }
+
+    /// <summary>The main container did not exit within its stop grace period.</summary>
+    [Key(3)] public bool WasKilled { get; init; }
 }
 
 public enum SuspensionPhase

@@ -102,7 +102,7 @@ public sealed record TaskStatus
     /// <summary>The task is to stop, but waits for a long request, and can serve other requests meanwhile.</summary>
     [Key(17)] public bool AwaitsLongRequest { get; init; }
 
-    /// <summary>When the kernel last killed a container for lack of memory. It outlasts a restart in place.</summary>
+    /// <summary>When the kernel killed a process for lack of memory. It outlasts a restart in place.</summary>
     [Key(18)] public DateTimeOffset? OutOfMemoryAt
     {
         get => _rare.OutOfMemoryAt;
@@ -148,6 +148,9 @@ public sealed record TaskStatus
 [MessagePackObject]
 public sealed record ContainerStatus
 {
+    /// <summary>Of a process that SIGKILL has ended.</summary>
+    public const int KilledExitCode = 128 + 9;
+
     /// <summary>Docker: 64 hex characters. Processes: the task id.</summary>
     [Key(0)] public string ContainerId { get; init; } = "";
 

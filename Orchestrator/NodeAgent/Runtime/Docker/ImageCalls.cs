@@ -96,6 +96,12 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
         }
     }
 
+    /// <param name="archive">written by <see cref="SaveAsync"/></param>
+    public Task LoadAsync(Stream archive, CancellationToken ct) => client.AskAsync(
+        (docker, token) => docker.Images.LoadImageAsync(
+            new() { Quiet = true }, archive, new Listener<JSONMessage>(_ => { }), token),
+        SaveStartTimeout, ct);
+
     /// <summary>The engine verifies each new layer against the configuration.</summary>
     /// <param name="blobs">see <see cref="ImageTransfer.WriteArchiveAsync"/></param>
     /// <returns>why the engine refused the image; empty if it did not</returns>

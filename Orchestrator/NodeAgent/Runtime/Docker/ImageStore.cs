@@ -18,6 +18,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     private readonly ImageCalls _engine = new(client, time);
     private readonly ImagePins _pins = new(client);
+    private readonly ImageArchives _archives = new(new(client, time), $"{ledgerPath}.archives");
     private readonly ImageLedger _ledger = new(ledgerPath, log);
     private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
 
@@ -181,7 +182,18 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         return new ImageReply { Removed = [.. removed], Error = string.Join("; ", errors.Take(5)) };
     }
 
-    public Task RefreshAsync(CancellationToken ct) => ReconcileAsync(_engine.ListAsync, ct);
+    public async Task RefreshAsync(CancellationToken ct)
+    {
+        await ReconcileAsync(_engine.ListAsync, ct);
+        foreach (var archived in _ledger.Entries.Where(_archives.Has))
+            await FindOrForgetAsync(archived.Name, ct);
+    }
+
+    public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasRoom, CancellationToken ct)
+    {
+        var names = images.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+        return _archives.KeepAsync(_ledger.Entries.Where(entry => names.Contains(entry.Name)), hasRoom, ct);
+    }
 
     public Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct)
     {
@@ -206,7 +218,8 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
     {
         await RecordLateAsync(ct);
-        var before = _ledger.Entries; // later entries may be newer than the list
+        // Later entries may be newer than the list. Loading an archive would take too long here.
+        var before = _ledger.Entries.RemoveAll(_archives.Has);
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
             .ToHashSet(StringComparer.Ordinal);
@@ -372,12 +385,14 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         return null;
     }
 
-    /// <summary>A prune removes all but one of the names of an image that it spares.</summary>
+    /// <summary>A prune removes all but one of the names of a pinned image, or the pin and the image.</summary>
     private async Task<ImageInspectResponse?> RestoreNameAsync(string name, CancellationToken ct)
     {
         using var turn = await _repositories.EnterAsync(RepositoryOf(name), ct);
-        if (_ledger.Entries.FindLast(entry => entry.Name == name && entry.Pushed.Length > 0) is not { } known
-            || !await _pins.IsPinnedAsync(known.Id, ct) || await _engine.FindAsync(known.Id, ct) is null)
+        if (_ledger.Entries.FindLast(entry => entry.Name == name && entry.Pushed.Length > 0) is not { } known)
+            return null;
+        var isKept = await _pins.IsPinnedAsync(known.Id, ct) || await _archives.TryLoadAsync(known, ct);
+        if (!isKept || await _engine.FindAsync(known.Id, ct) is null)
             return null;
         await _engine.TagAsync(known.Id, name, ct);
         return await _engine.FindAsync(name, ct);

@@ -1,0 +1,39 @@
+using Orchestrator.Core.Security;
+using Orchestrator.Executable.Composition;
+
+namespace Orchestrator.Executable.Clustering;
+
+/// <summary>
+/// Repeats the checks of a manager's start whose result can change later, because a host's network and clock may be
+/// set up after its daemon has started. A restart of the node then deals with the result.
+/// </summary>
+internal sealed class IdentityWatch(TimeProvider time)
+{
+    private static readonly Backoff Interval = new(TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1), Jitter: 0);
+
+    private RunningManager? _verified;
+    private Validity? _renewed;
+    private (int Count, long At) _probes;
+
+    /// <summary>True once for each certificate, since its renewal may fail.</summary>
+    public bool HasInvalidCertificate(RunningNode node)
+    {
+        var validity = node.Identity.Current.Validity;
+        if (node.Manager is null || validity.Contains(time.GetUtcNow()) || validity == _renewed)
+            return false;
+        _renewed = validity;
+        return true;
+    }
+
+    public async Task<bool> IsCloneAsync(RunningNode node, CancellationToken ct)
+    {
+        if (node.Manager is not { } manager || manager == _verified
+            || (_probes.Count > 0 && time.GetElapsedTime(_probes.At) < Interval.Delay(_probes.Count, 0)))
+            return false;
+        var hasOriginal = await AdvertisedAddress.HasOriginalAsync(manager.Address, node.Identity, time, ct);
+        _probes = hasOriginal is null ? (_probes.Count + 1, time.GetTimestamp()) : default;
+        if (hasOriginal is not null)
+            _verified = manager;
+        return hasOriginal == true;
+    }
+}

@@ -1,0 +1,76 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Scheduling.Explaining;
+using Orchestrator.Control.Scheduling.Rebalancing;
+using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>Processes that were killed recently, for lack of memory or at the end of a grace period. Pure.</summary>
+internal static class KillProblems
+{
+    public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now) => state.Services.Values
+        .SelectMany(service => new[] { OfMemory(state, service, now), OfGracePeriod(state, service, now) })
+        .OfType<Problem>();
+
+    private static Problem? OfMemory(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        var resources = service.Spec.Template.Resources;
+        var killed = state.TasksOf(service.Id).Values.FirstOrDefault(task =>
+            OutOfMemoryAt(task) > now - ServiceProblems.Memory
+            && MemoryOf(state.SpecOf(task).Template.Resources) == MemoryOf(resources));
+        if (killed is null)
+            return null;
+        var (limit, arguments) = (MemoryOf(resources).Limit, ServiceProblems.ArgumentsOf(service));
+        var finding = new Finding(Severity.Warn, ServiceProblems.Check,
+            $"a process of service {ServiceProblems.NameOf(service)} was killed for lack of memory",
+            limit > 0
+                ? $"{state.NameOf(killed)} has a limit of {Amounts.OfBytes(limit)}"
+                : $"the node of {state.NameOf(killed)} ran out of memory",
+            limit > 0
+                ? $"run swarmnet service update --limit-memory {2 * (limit >> 20)}m {arguments}"
+                : "see swarmnet top -A, and set --reserve-memory and --limit-memory for the largest services");
+        return Problem.Of(ProblemKind.OutOfMemory, service, finding) with { MayBeTransient = false };
+
+        static DateTimeOffset? OutOfMemoryAt(ServiceTask task) =>
+            task.Status.OutOfMemoryAt ?? (task.Status.Details.IsOutOfMemory ? task.Meta.UpdatedAt : null);
+
+        static (long Limit, long Reservation) MemoryOf(ResourceRequirements? resources) =>
+            (resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0);
+    }
+
+    private static Problem? OfGracePeriod(StateSnapshot state, Service service, DateTimeOffset now)
+    {
+        var container = service.Spec.Template.Container;
+        var grace = container.StopGracePeriod ?? Defaults.StopGracePeriod;
+        var last = state.TasksOf(service.Id).Values.Select(LastStopOf).MaxBy(stop => stop?.At);
+        if (last is not { WasKilled: true } || now - last.At >= ServiceProblems.Memory
+            || grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9"
+            || SettingsOf(state.SpecOf(last.Task).Template.Container) != SettingsOf(container))
+            return null;
+        var (init, arguments) = (container.Init == true ? "" : " --init", ServiceProblems.ArgumentsOf(service));
+        var finding = new Finding(Severity.Warn, ServiceProblems.Check,
+            $"a task of service {ServiceProblems.NameOf(service)} was killed at the end of its stop grace period",
+            $"{state.NameOf(last.Task)} did not exit within {grace.TotalSeconds:0} s, so it may have lost work",
+            "make the program exit on its stop signal, or run swarmnet service update"
+            + $"{init} --stop-grace-period {Math.Max(60, 2 * grace.TotalSeconds):0}s {arguments}");
+        return Problem.Of(ProblemKind.GracePeriod, service, finding) with { MayBeTransient = false };
+
+        static (TimeSpan?, string, bool?) SettingsOf(ContainerSpec spec) =>
+            (spec.StopGracePeriod, spec.StopSignal, spec.Init);
+    }
+
+    /// <summary>A backup stops a task without ending it.</summary>
+    private static Stop? LastStopOf(ServiceTask task) => task.Status switch
+    {
+        { State: TaskState.Shutdown, Container.ExitCode: { } code } =>
+            new(task, task.Meta.UpdatedAt, code == ContainerStatus.KilledExitCode),
+        { Suspension: { Phase: not SuspensionPhase.Stopping } stop } => new(task, stop.Since, stop.WasKilled),
+        _ => null,
+    };
+
+    private sealed record Stop(ServiceTask Task, DateTimeOffset At, bool WasKilled);
+}

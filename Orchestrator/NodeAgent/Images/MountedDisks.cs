@@ -1,0 +1,37 @@
+using Orchestrator.NodeAgent.Runtime.Processes;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Images;
+
+/// <param name="Path">by which the daemon reaches it</param>
+/// <param name="Name">for messages</param>
+internal readonly record struct MountedDisk(string Path, string Name);
+
+/// <summary>The local file systems that running tasks write to through volumes and bind mounts.</summary>
+internal static class MountedDisks
+{
+    /// <summary>Measuring a network file system blocks while its server is unreachable.</summary>
+    private static readonly string[] LocalTypes = ["ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs"];
+
+    public static IEnumerable<MountedDisk> Of(IEnumerable<TaskRecord> tasks) =>
+        Of(tasks, pid => ProcFiles.TryRead($"/proc/{pid}/mountinfo"));
+
+    /// <param name="readMounts">returns the mount table of a process</param>
+    public static IEnumerable<MountedDisk> Of(IEnumerable<TaskRecord> tasks, Func<int, string> readMounts)
+    {
+        var devices = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var task in tasks.OrderBy(task => task.Assignment.TaskName, StringComparer.Ordinal))
+        {
+            var targets = task.Assignment.Template.Container.Mounts
+                .Where(mount => mount is { ReadOnly: false, Type: MountType.Volume or MountType.Bind })
+                .Select(mount => mount.Target.TrimEnd('/')).ToList();
+            if (targets.Count == 0 || task.Status is not { State: TaskState.Running, Container.Pid: > 0 and var pid })
+                continue;
+            // ID PARENT DEVICE ROOT TARGET OPTIONS [TAG...] - TYPE SOURCE OPTIONS
+            foreach (var fields in readMounts(pid).Split('\n').Select(line => line.Split(' ')))
+                if (fields is [_, _, var device, _, var target, .., "-", var type, _, _]
+                    && targets.Contains(target) && LocalTypes.Contains(type) && devices.Add(device))
+                    yield return new($"/proc/{pid}/root{target}", $"{target} in {task.Assignment.TaskName}");
+        }
+    }
+}

@@ -1,0 +1,48 @@
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>Finds the nodes that this node's tasks cannot reach, such as after a change of a firewall.</summary>
+internal sealed class PeerMonitor
+{
+    /// <summary>Each node probes this many successors, so that the cluster's cost grows linearly.</summary>
+    public const int MaxPeers = 8;
+
+    private const int Tries = 2;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(4);
+
+    /// <summary>The numbers of the nodes that did not respond in the last round.</summary>
+    private HashSet<int> _silent = [];
+
+    public TimeSpan Pause => _silent.Count == 0 ? Interval : RetryInterval;
+
+    /// <summary>A node without tasks may have no router.</summary>
+    public static ImmutableArray<int> PeersIn(NetworkView view) =>
+    [
+        .. view.Tasks.Values.Select(task => task.Node).Distinct()
+            .Where(number => number != view.Self && view.Nodes.ContainsKey(number))
+            .OrderBy(number => number < view.Self).ThenBy(number => number).Take(MaxPeers),
+    ];
+
+    /// <param name="router">path of the router's namespace</param>
+    /// <inheritdoc cref="Record"/>
+    /// <exception cref="NetworkException">this host cannot send probes</exception>
+    public async Task<ImmutableArray<int>> ProbeAsync(
+        string router, NetworkView view, TimeProvider time, CancellationToken ct)
+    {
+        var peers = PeersIn(view);
+        var responses = peers.IsEmpty
+            ? []
+            : await RouterPing.AskAsync(
+                router, peers.Select(peer => new Echo(peer, RouterPing.Shortest)), Tries, time, ct);
+        return Record(peers.Except(responses.Select(echo => echo.Node)));
+    }
+
+    /// <returns>the nodes that were silent in two rounds in a row; a new node may not have its routes yet</returns>
+    public ImmutableArray<int> Record(IEnumerable<int> silent)
+    {
+        var earlier = _silent;
+        _silent = [.. silent];
+        return [.. _silent.Intersect(earlier).Order()];
+    }
+}

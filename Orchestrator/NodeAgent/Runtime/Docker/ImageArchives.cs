@@ -1,0 +1,63 @@
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>
+/// Copies of pushed images outside the engine. <c>docker system prune -a</c> spares only the images of running
+/// containers, so it would remove the image of a scheduled job from all nodes.
+/// </summary>
+internal sealed class ImageArchives(ImageCalls engine, string directory)
+{
+    private readonly KeyedGate _gate = new();
+
+    public bool Has(LedgerEntry entry) => entry.Pushed.Length > 0 && File.Exists(PathOf(entry));
+
+    /// <summary>Keeps archives of exactly these images, as far as the disk has room.</summary>
+    /// <exception cref="RuntimeException">an archive cannot be written</exception>
+    public async Task KeepAsync(IEnumerable<LedgerEntry> wanted, Func<string, long, bool> hasRoom, CancellationToken ct)
+    {
+        using var turn = await _gate.EnterAsync(directory, ct);
+        var byPath = wanted.DistinctBy(PathOf).ToDictionary(PathOf);
+        try
+        {
+            foreach (var file in Directory.Exists(directory) ? Directory.GetFiles(directory) : [])
+                if (!byPath.ContainsKey(file))
+                    File.Delete(file);
+            foreach (var (path, entry) in byPath.Where(pair => !File.Exists(pair.Key)))
+                if (hasRoom(Directory.CreateDirectory(directory).FullName, entry.Size))
+                    await SaveAsync(entry, path, ct);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot write an image to {directory}: {e.Message}");
+        }
+    }
+
+    /// <returns>false without an archive, or if the engine refuses it</returns>
+    public async Task<bool> TryLoadAsync(LedgerEntry entry, CancellationToken ct)
+    {
+        try
+        {
+            await using var archive = File.OpenRead(PathOf(entry));
+            await engine.LoadAsync(archive, ct);
+            return true;
+        }
+        catch (Exception e) when (e is IOException || (e is RuntimeException refusal && refusal.Status() is not null))
+        {
+            return false;
+        }
+    }
+
+    private async Task SaveAsync(LedgerEntry entry, string path, CancellationToken ct)
+    {
+        var partial = $"{path}.partial";
+        await using (var file = File.Create(partial))
+        {
+            await engine.SaveAsync(entry.Name, file, ct);
+            file.Flush(flushToDisk: true);
+        }
+        File.Move(partial, path);
+    }
+
+    private string PathOf(LedgerEntry entry) => Path.Combine(directory, $"{entry.Id.Split(':')[^1]}.tar");
+}
