@@ -60,6 +60,7 @@ install_prerequisites() {
   fi
   if [[ $tier == long ]] && ((EUID == 0)) && command -v micromamba >/dev/null; then
     scripts/lab-cache consul
+    scripts/lab-cache mongo
     scripts/lab-cache oauth2-proxy
   fi
 }

@@ -26,6 +26,9 @@ public sealed partial class Agent : IDisposable
     /// <summary>A runtime that hangs does not keep the node from greeting its managers.</summary>
     private static readonly TimeSpan FirstAnswer = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan SessionPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SessionPoll = TimeSpan.FromMilliseconds(100);
+
     private readonly ContainerDirectory _directory;
     private readonly AgentContext _context;
     private readonly EngineMonitor _monitor;
@@ -201,6 +204,10 @@ public sealed partial class Agent : IDisposable
         LogHostShutdown();
         _monitor.NoteHostShutdown();
         await _context.Network.LeaveLoadBalancersAsync(ct);
+        // An election, such as after another manager's shutdown, interrupts the session.
+        var start = _context.Clock.GetTimestamp();
+        while (!HasSession && _context.Clock.GetElapsedTime(start) < SessionPatience)
+            await Task.Delay(SessionPoll, _context.Clock, ct);
         if (!HasSession)
             return;
         if (_worker.LeaveRotation(HostShutdown.Reason))

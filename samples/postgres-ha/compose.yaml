@@ -69,8 +69,8 @@ volumes:
       keep-hourly: 24
       keep-daily: 14
       members: one
-      command: pg_dump --format=custom --compress=0 app
-      restore-command: pg_restore --dbname=app --clean --if-exists --single-transaction
+      command: dump-app
+      restore-command: psql --quiet --dbname=app
   etcd:
     name: "${COMPOSE_PROJECT_NAME}_etcd-{{.Task.Slot}}"
 

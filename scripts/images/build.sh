@@ -62,7 +62,7 @@ write_archive() { # write_archive FILE IMAGE ...
 }
 
 begin_image postgres 999
-add_programs /usr/lib/postgresql/17/bin/{postgres,initdb,pg_ctl,pg_isready,psql,pg_dump,pg_restore}
+add_programs /usr/lib/postgresql/17/bin/{postgres,initdb,pg_ctl,pg_isready,psql,pg_dump,pg_dumpall,pg_restore}
 add /usr/lib/postgresql/17/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC
 rm -rf "$root/usr/share/postgresql/17/man"
 add /usr/share/postgresql/17
@@ -93,12 +93,13 @@ echo 'server { listen 80; return 200 "Welcome to nginx!"; }' >"$files/etc/nginx/
 end_image nginx:1.26 '{"Cmd":["nginx","-g","daemon off;"],"StopSignal":"SIGQUIT","ExposedPorts":{"80/tcp":{}}}'
 
 begin_image mysql 999
-add_programs /usr/sbin/mariadbd /usr/bin/mariadb-admin
+add_programs /usr/sbin/mariadbd /usr/bin/mariadb{,-admin,-dump}
 add /usr/share/mariadb/{english,charsets,mariadb_system_tables.sql,mariadb_system_tables_data.sql}
 install "$here/mariadb-entrypoint.sh" "$files/usr/local/bin/docker-entrypoint.sh"
 install -d -o 999 -g 999 "$files"/{var/lib/mysql,var/lib/mysql-redo,run/mysqld}
 printf '[server]\ndatadir=/var/lib/mysql\n' >"$files/etc/my.cnf"
-end_image lab/mariadb:11 '{"Entrypoint":["docker-entrypoint.sh"],"User":"mysql","Volumes":{"/var/lib/mysql":{}}}'
+end_image lab/mariadb:11 '{"Entrypoint":["docker-entrypoint.sh"],"User":"mysql","Volumes":{"/var/lib/mysql":{}},
+  "ExposedPorts":{"3306/tcp":{}}}'
 
 begin_image www-data 33
 add_programs /usr/bin/php8.4 /usr/lib/php/20240924/{opcache,mysqlnd,mysqli,ctype}.so

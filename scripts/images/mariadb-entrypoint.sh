@@ -9,6 +9,9 @@ if [ ! -d "/var/lib/mysql/$MARIADB_DATABASE" ]; then
     echo 'FLUSH PRIVILEGES;'
     echo "GRANT ALL ON $MARIADB_DATABASE.* TO $MARIADB_USER IDENTIFIED BY '$(cat "$MARIADB_PASSWORD_FILE")';"
     echo "CREATE DATABASE $MARIADB_DATABASE;"
+    if [ -n "${MARIADB_ROOT_PASSWORD_FILE:-}" ]; then
+      echo "ALTER USER root@localhost IDENTIFIED BY '$(cat "$MARIADB_ROOT_PASSWORD_FILE")';"
+    fi
   } | mariadbd --bootstrap "$@"
 fi
 exec mariadbd --skip-name-resolve --skip-ssl "$@"

@@ -52,6 +52,12 @@ try() {
   echo "$name: caught after ${BASH_REMATCH[1]} seeds: $(grep -m1 FAILED "$log" | cut -c8-180)"
 }
 
+passing=''
+
+run_tests() { # run_tests FILTER LOG [OPTION]
+  dotnet test "$scratch/whole/Orchestrator.Tests/Unit" -c Release "${@:3}" --filter "$1" -- NUnit.StopOnError=true >"$2" 2>&1
+}
+
 try_tests() {
   local name=$1 filter=$2 patch=$patches/$1.patch log=$scratch/$1.log tree=$scratch/whole caught=1
   [ -f "$patch" ] || { echo "$name: there is no such patch"; return 1; }
@@ -59,13 +65,17 @@ try_tests() {
     mkdir "$tree"
     tar -C "$root" --exclude=bin --exclude=obj --exclude=artifacts --exclude=.git -cf - . | tar -C "$tree" -xf -
   fi
+  # A test that fails without the patch would count as a catch.
+  if [[ $passing != *"<$filter>"* ]]; then
+    run_tests "$filter" "$log" || { echo "$name: THE TESTS FAIL WITHOUT IT"; tail -5 "$log"; return 1; }
+    passing+="<$filter>"
+  fi
   (cd "$tree" && git apply --whitespace=nowarn "$patch") 2>"$log" ||
     { echo "$name: DOES NOT APPLY any more"; cat "$log"; return 1; }
   if ! dotnet build "$tree/Orchestrator.Tests/Unit" -c Release -v q >"$log" 2>&1; then
     echo "$name: DOES NOT COMPILE"
     grep -m3 error "$log"
-  elif dotnet test "$tree/Orchestrator.Tests/Unit" -c Release --no-build --filter "$filter" -- \
-    NUnit.StopOnError=true >"$log" 2>&1; then
+  elif run_tests "$filter" "$log" --no-build; then
     echo "$name: NOT CAUGHT"
   else
     caught=0

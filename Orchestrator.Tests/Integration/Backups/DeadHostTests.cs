@@ -1,31 +1,11 @@
-using System.Text.RegularExpressions;
-
 namespace Orchestrator.Tests.Integration.Backups;
 
 /// <summary>Runs the commands of "A host has died" on host 1, with PostgreSQL on the host that dies.</summary>
 [Category("Lab"), Category("Long")]
 [NonParallelizable]
-internal sealed partial class DeadHostTests
+internal sealed class DeadHostTests : ManualTests
 {
     private const string Query = "psql -U postgres -Atc 'select count(*) from orders'";
-    private const string Create = "swarmnet service create -q --no-resolve-image";
-
-    private LabCluster _cluster = null!;
-    private DaemonProcess _manager = null!;
-
-    private Lab Lab => _cluster.Lab;
-
-    private string Repository => $"{Lab.Directory}/backups";
-
-    [TearDown]
-    public async Task DownAsync()
-    {
-        if (_cluster is null)
-            return;
-        if (_manager != _cluster.Manager)
-            await _manager.DisposeAsync();
-        await _cluster.DisposeAsync();
-    }
 
     [Test]
     public async Task A_worker_is_replaced_and_returns_after_a_partition()
@@ -46,11 +26,11 @@ internal sealed partial class DeadHostTests
               -e PGPASSWORD=secret postgres:17 \
               sh -c "while sleep 0.3; do timeout 9 {Query} -h db,tasks.db,db.1 >>/seen 2>&1; done"
             """);
-        await _cluster.Daemon(2).Kill9Async();
-        await _cluster.WaitNodeAsync(2, "down");
+        await Cluster.Daemon(2).Kill9Async();
+        await Cluster.WaitNodeAsync(2, "down");
         Assert.That((await TryAsync("swarmnet node replace -f host2")).Errors, Does.Contain("may still be writing"));
         await Lab.Cut(2);
-        await _cluster.Daemon(2).StartAgainAsync();
+        await Cluster.Daemon(2).StartAgainAsync();
 
         await RunAsync(BlocksOf("A host has died")[0]);
         Assert.That((await TryAsync("swarmnet doctor")).Output, Does.Contain("swarmnet node replace host2"));
@@ -65,15 +45,15 @@ internal sealed partial class DeadHostTests
     }
 
     [Test]
-    public async Task A_manager_is_replaced_and_returns_after_a_reboot()
+    public async Task AManager_is_replaced_and_returns_after_a_reboot()
     {
         await StartAsync(hosts: 4, doomed: 3);
         await RunAsync("swarmnet node promote host2 host3; swarmnet node update --availability pause host2");
         await RunAsync("swarmnet node update --availability pause host4");
         await AwaitAsync("swarmnet node ls", "(?s)Reachable.*Reachable");
-        await _cluster.Daemon(3).Kill9Async();
+        await Cluster.Daemon(3).Kill9Async();
         await Lab.Reboot(3);
-        await _cluster.WaitNodeAsync(3, "down");
+        await Cluster.WaitNodeAsync(3, "down");
 
         // The first attempt loses its client and its leader while the database initializes.
         await RunAsync("""
@@ -81,25 +61,25 @@ internal sealed partial class DeadHostTests
             until grep -q 'is starting' first.log; do kill -0 $! || { cat first.log; exit 1; }; sleep 0.2; done
             kill -9 $!
             """);
-        await _manager.Kill9Async();
-        await _manager.StartAgainAsync();
+        await Manager.Kill9Async();
+        await Manager.StartAgainAsync();
         await AwaitAsync("swarmnet node ls", "host1 +Ready");
         await RunAsync(BlocksOf("A manager")[0]);
         await AwaitAsync("swarmnet node ls", "host4 .*Reachable");
 
-        await _cluster.Daemon(3).StartAgainAsync();
+        await Cluster.Daemon(3).StartAgainAsync();
         await RequireOneWriterAsync(returned: 3);
     }
 
     [Test]
-    public async Task The_only_manager_is_replaced_by_a_host_with_its_name_and_address()
+    public async Task The_onlyManager_is_replaced_by_a_host_with_its_name_and_address()
     {
         await StartAsync(hosts: 1, doomed: 1);
-        await _manager.Kill9Async();
+        await Manager.Kill9Async();
         await Lab.Reboot(1);
         await Lab.DockerAsync(1, "container", "prune", "--force");
         await Lab.DockerAsync(1, "volume", "rm", "data");
-        _manager = await DaemonProcess.StartAsync(LabCluster.SetupOf(Lab, 1, "docker"));
+        Manager = await DaemonProcess.StartAsync(LabCluster.SetupOf(Lab, 1, "docker"));
 
         await RunAsync(BlocksOf("The only manager")[0]);
         await AwaitAsync("swarmnet node ls", "Down");
@@ -109,12 +89,10 @@ internal sealed partial class DeadHostTests
 
     private async Task StartAsync(int hosts, int doomed)
     {
-        _cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts);
-        _manager = _cluster.Manager;
+        await StartClusterAsync(hosts);
         var images = (await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", "images")).Succeeded();
         await Task.WhenAll(new[] { 1, doomed }.Distinct().Select(host => Lab.DockerAsync(host, "load", "-qi", images)));
         await RunEachAsync($"""
-            ln -s {_manager.Program} swarmnet
             echo correct horse battery | tee restic-password.txt >passphrase.txt
             swarmnet update --down-after 15s
             swarmnet network create net
@@ -132,10 +110,10 @@ internal sealed partial class DeadHostTests
     private async Task RequireOneWriterAsync(int returned)
     {
         await RunAsync("swarmnet exec db psql -U postgres -c 'insert into orders values (101)'");
-        await Eventually.Get("the end of the old tasks", () => _cluster.ContainersAsync(returned), ids => ids.IsEmpty);
+        await Eventually.Get("the end of the old tasks", () => Cluster.ContainersAsync(returned), ids => ids.IsEmpty);
         var token = await RunAsync("swarmnet join-token -q worker");
         await Eventually.Get("a join",
-            () => _cluster.Daemon(returned).SwarmnetAsync("join", "--token", token, $"{Lab.Address(1)}:2377"),
+            () => Cluster.Daemon(returned).SwarmnetAsync("join", "--token", token, $"{Lab.Address(1)}:2377"),
             result => result.ExitCode == 0);
         await AwaitAsync("swarmnet node ls", $"host{returned} +Ready");
         await RunAsync("swarmnet service update -q --force db");
@@ -144,41 +122,5 @@ internal sealed partial class DeadHostTests
             Does.Contain("on node host1").And.Not.Contain("replaced"));
     }
 
-    private string[] BlocksOf(string heading)
-    {
-        var page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/data/dead-host.md")
-            .Replace("/mnt/backups", Repository).Replace("192.168.1.10", Lab.Address(1));
-        var section = page.Split($"# {heading}\n")[1].Split("\n## ")[0];
-        return [.. Block().Matches(section).Select(block => $"exec <<<y\n{block.Groups[1].Value}")];
-    }
-
-    private async Task AwaitAsync(string command, string pattern) => await Eventually.Get(
-        command, () => TryAsync(command), result => Regex.IsMatch(result.Output, pattern), TimeSpan.FromMinutes(3));
-
-    /// <summary>Each command gets its own time limit.</summary>
-    private async Task RunEachAsync(string script)
-    {
-        foreach (var command in script.Replace("\\\n", "").Split('\n'))
-            await RunAsync(command);
-    }
-
-    private async Task<string> RunAsync(string script)
-    {
-        var result = await TryAsync(script);
-        await TestContext.Out.WriteLineAsync($"{result}");
-        return result.Succeeded();
-    }
-
-    private Task<ProgramResult> TryAsync(string script)
-    {
-        var prefix = Lab.RunIn(1);
-        return Programs.RunAsync(prefix[0],
-        [
-            .. prefix[1..], "env", $"HOME={Lab.Project}", $"SWARMNET_HOST=unix://{_manager.Socket}", "bash", "-ec",
-            $"PATH=~:$PATH; cd; {script}",
-        ]);
-    }
-
-    [GeneratedRegex("```sh\n(.*?)```", RegexOptions.Singleline)]
-    private static partial Regex Block();
+    private string[] BlocksOf(string heading) => BlocksOf("dead-host.md", heading);
 }

@@ -93,6 +93,9 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         Assert.That((await RunAsync(BackUpStream, _request with { MinDumpBytes = 101 }, Dump())).IsEmptied);
         Assert.That((await RunAsync(BackUpStream, allNew, Dump())).IsEmptied);
         Assert.That((await RunAsync(Precopy, allNew)).IsEmptied);
+        for (var table = 1; table < 10; table++)
+            File.Delete($"{folder}/{table}");
+        Assert.That((await RunAsync(Precopy, allNew with { MinFileBytes = 1 << 20 })).IsEmptied);
         Assert.That(SnapshotIds(), Is.Empty);
         var saved = await MustAsync(BackUpStream, _request with { MinDumpBytes = 100, HadDataAt = DateTimeOffset.MaxValue }, Dump());
         var forget = _request with { Forget = [saved.Snapshot] };

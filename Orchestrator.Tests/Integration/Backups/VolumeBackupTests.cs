@@ -83,6 +83,30 @@ internal sealed class VolumeBackupTests
 
     [Test]
     [Category("Long")]
+    public async Task A_damaged_pack_file_is_a_problem_until_it_is_repaired([Values] bool isDeleted)
+    {
+        await InTaskAsync("head -c 3000000 /dev/urandom >rows");
+        await RunAsync("volume", "backup", "data");
+        var pack = Directory.GetFiles($"{Repository}/data", "*", SearchOption.AllDirectories).MaxBy(file => new FileInfo(file).Length)!;
+        var intact = await File.ReadAllBytesAsync(pack);
+        File.Delete(pack);
+        if (!isDeleted)
+            await File.WriteAllBytesAsync(pack, [.. intact[..1000], (byte)~intact[1000], .. intact[1001..]]);
+
+        await RunAsync("volume", "backup", "data");
+        await AwaitProblemAsync(isOpen: true);
+
+        await File.WriteAllBytesAsync(pack, intact);
+        await RunAsync("volume", "backup", "data");
+        await AwaitProblemAsync(isOpen: false);
+
+        Task AwaitProblemAsync(bool isOpen) => Eventually.Get(
+            "the result of the check", () => _daemon.SwarmnetAsync("doctor"),
+            result => result.Output.Contains("the check of the backup repository") == isOpen, TimeSpan.FromMinutes(3));
+    }
+
+    [Test]
+    [Category("Long")]
     public async Task A_full_repository_fails_the_backup_and_the_task_keeps_running()
     {
         (await Programs.RunAsync("mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", Directory.CreateDirectory(Repository).FullName)).Succeeded();

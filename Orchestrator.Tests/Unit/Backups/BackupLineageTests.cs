@@ -29,7 +29,8 @@ internal sealed class BackupLineageTests
             Assert.That(_rig.BackUp("data").Warning, Does.Contain("--accept data"));
         }
         _rig.ForgetRuns();
-        Assert.That(_rig.Restore("data").Warning, Does.Contain("was replaced"));
+        Assert.That(_rig.RestoreEarlier("data").Refusal, Does.Contain("was replaced"));
+        _rig.Snapshots.RemoveAll(one => SnapshotNames.IsUndo(one.Snapshot));
         Assert.That((_rig.Data, _rig.Saved("data")), Is.EqualTo(("orders", "orders empty")));
         _rig.Write("more");
         Assert.That((_rig.BackUp("data").Warning, _rig.Saved("data")), Is.EqualTo(("", cause == "new cluster" ? "orders more" : "more")));
@@ -91,12 +92,12 @@ internal sealed class BackupLineageTests
         _rig.Fails = request => request.Operation == ResticOperation.Prune;
         _rig.BackUp("data");
         _rig.ForgetRuns();
-        _rig.Restore("data");
+        _rig.RestoreEarlier("data");
         Assert.That(_rig.Data, Is.EqualTo("orders"));
     }
 
     [Test]
-    public void An_older_agent_applies_the_retention_only_where_that_is_safe()
+    public void An_older_agent_deletes_no_snapshot()
     {
         _rig.SetAbilities(default);
         SaveOrders();
@@ -104,7 +105,7 @@ internal sealed class BackupLineageTests
         _rig.Reset("data");
         _rig.BackUp("data");
         Assert.That(_rig.BackUp("data").Warning, Does.Contain("is upgraded"));
-        Assert.That(_rig.Saved("data"), Is.EqualTo("orders empty empty"));
+        Assert.That(_rig.Saved("data"), Is.EqualTo("orders orders empty empty"));
     }
 
     [TestCase(2, 0, 0, 0, "df")]
@@ -121,11 +122,11 @@ internal sealed class BackupLineageTests
             .. times.Select((time, at) => new ResticSnapshot
             {
                 Id = $"{(char)('a' + at)}", Time = DateTimeOffset.Parse($"2026-{time}Z", CultureInfo.InvariantCulture),
-                Tags = SnapshotNames.OwnerTags(_rig.State.Cluster!.Id),
+                Tags = SnapshotNames.OwnerTags(_rig.State.Cluster!),
             }),
         ];
         var history = new SnapshotHistory(_rig.State, "", [new("data", new() { Location = "/", PasswordSecret = "" }, new() { Snapshots = snapshots })]);
-        var retention = new SnapshotRetention(history, _ => new() { Hourly = hourly, Daily = daily, Weekly = weekly, Monthly = monthly });
+        var retention = new SnapshotRetention(history, _ => new() { Hourly = hourly, Daily = daily, Weekly = weekly, Monthly = monthly }, DateTimeOffset.MaxValue);
         Assert.That(string.Concat(snapshots.Except(retention.Expired("data")).Select(one => one.Id)), Is.EqualTo(kept));
     }
 

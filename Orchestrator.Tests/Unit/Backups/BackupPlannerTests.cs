@@ -114,7 +114,7 @@ internal sealed class BackupPlannerTests
         Queue("data", restoreOn: "b");
         Advance();
         _cluster.Plane.Advance(TimeSpan.FromDays(1));
-        Apply([.. BackupScheduler.AfterRestore(State, Now)]);
+        Apply([.. BackupScheduler.AfterRestore(State, Now, "restored")]);
         Schedule();
         Advance();
         Assert.That(Runs, Is.Empty);
@@ -181,7 +181,7 @@ internal sealed class BackupPlannerTests
         Step(failed, Success);
         Step(failed, Success);
         Step(failed, new ResticResult { Error = "unreadable", Snapshot = "cccccccc" });
-        var (id, own) = (Queue("data", restoreOn: "b"), SnapshotNames.OwnerTags(State.Cluster!.Id));
+        var (id, own) = (Queue("data", restoreOn: "b"), SnapshotNames.OwnerTags(State.Cluster!));
         ResticSnapshot[] snapshots =
             [new() { Id = "aaaaaaaa", Tags = own }, new() { Id = "bbbbbbbb", Tags = ["cluster=other"] }, new() { Id = "cccccccc00", Tags = own }];
         Step(id, new ResticResult { Snapshots = [.. snapshots.Skip(hasOwn ? 0 : 1)] });

@@ -13,7 +13,6 @@ internal sealed class BackupRig
     public const string NoFiles = "nothing";
 
     private readonly Dictionary<string, string> _data = [];
-    private int _saved;
 
     /// <summary>Service db runs on node a, and mounts the volumes.</summary>
     public BackupRig(params string[] volumes)
@@ -29,7 +28,8 @@ internal sealed class BackupRig
 
     public StateSnapshot State => Cluster.State;
 
-    public List<StoredSnapshot> Snapshots { get; } = [];
+    /// <summary>Several clusters may share them.</summary>
+    public List<StoredSnapshot> Snapshots { get; init; } = [];
 
     public Func<ResticStreamRequest, bool> Fails { get; set; } = _ => false;
 
@@ -58,6 +58,22 @@ internal sealed class BackupRig
                 Description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.VolumeTransfers | more },
             });
     }
+
+    /// <summary>To the current version.</summary>
+    public BackupRig Upgrade()
+    {
+        Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
+        SetAbilities(AgentAbilities.DataSafety | AgentAbilities.SafeRestores);
+        return this;
+    }
+
+    public void ChangeSettings(Func<BackupSettings, BackupSettings> change) => Cluster.Plane.Apply(
+        [.. new BackupCatalog(State).Policies.Select(policy => Change.Update(policy with { Settings = change(policy.Settings) }))]);
+
+    /// <summary>The content of a volume's copies, the current one first.</summary>
+    public string CopiesOf(string volume) => string.Join(' ', State.Volumes.Values
+        .Where(copy => copy.Name == volume && copy.Removal.Length == 0).OrderBy(copy => copy.IsStale)
+        .Select(copy => _data.GetValueOrDefault(copy.Id, "empty")));
 
     public void Write(string data) => Array.ForEach(Active, copy => _data[copy.Id] = data);
 
@@ -95,6 +111,15 @@ internal sealed class BackupRig
     public BackupRun Restore(string volume, Func<BackupRun, BackupRun>? change = null) => Finish(Queue(volume, run =>
         (change ?? (same => same))(run with { Source = volume, NodeId = new RestoreTargets(State, "", volume).Default()!.Id })));
 
+    /// <summary>Expects that the restore needs a choice, and takes the earlier data.</summary>
+    public (string Refusal, BackupRun Run) RestoreEarlier(string volume)
+    {
+        var (before, refusal) = (Data, Restore(volume).Error);
+        Assert.That(refusal, Does.Contain("--snapshot "));
+        Assert.That(Data, Is.EqualTo(before));
+        return (refusal, Restore(volume, run => run with { Snapshot = refusal.Split("--snapshot ")[^1][..8] }));
+    }
+
     public string Queue(string volume, Func<BackupRun, BackupRun> change)
     {
         var run = change(BackupScheduler.NewRun(new BackupCatalog(State).PolicyOf("", volume)!, volume, Cluster.Plane.Ids.Next(), Now));
@@ -115,6 +140,8 @@ internal sealed class BackupRig
         }
         return State.All(StoredKinds.BackupRuns)[id];
     }
+
+    private int NextNumber() => Snapshots.Select(one => Convert.ToInt32(one.Snapshot.Id[..8], 16)).DefaultIfEmpty().Max() + 1;
 
     private void SuspendAndResume()
     {
@@ -152,7 +179,7 @@ internal sealed class BackupRig
                 var data = _data.GetValueOrDefault(plan.Copy.Id, "empty");
                 if (data.Length < request.MinDumpBytes || FilesCreatedAt > request.HadDataAt)
                     return new() { Error = "emptied", IsEmptied = true };
-                var snapshot = new ResticSnapshot { Id = $"{++_saved:x8}".PadRight(64, 'f'), Time = Now, Tags = request.Tags };
+                var snapshot = new ResticSnapshot { Id = $"{NextNumber():x8}".PadRight(64, 'f'), Time = Now, Tags = request.Tags };
                 if (_data.GetValueOrDefault(plan.Copy.Id) == NoFiles)
                     snapshot = snapshot with { Tags = snapshot.Tags.Add("empty") };
                 Snapshots.Add(new(location, request.Host, snapshot, data));
@@ -163,9 +190,12 @@ internal sealed class BackupRig
                 Cluster.AddToEngine(plan.Copy.NodeId.Value, plan.Copy.EngineName, plan.Copy.Id);
                 _data[plan.Copy.Id] = own.Single(one => one.Snapshot.Id == request.Snapshot).Data;
                 return new() { Bytes = _data[plan.Copy.Id].Length };
+            case ResticOperation.CopyVolume:
+                Cluster.AddToEngine(plan.Copy.NodeId.Value, plan.Copy.EngineName, plan.Copy.Id);
+                _data[plan.Copy.Id] = _data[Active.Single(copy => copy.EngineName == request.Source!.EngineName).Id];
+                return new();
             case ResticOperation.Prune:
-                var expired = request.Retention.KeepsAll ? own.Where(one => request.Forget.Contains(one.Snapshot.Id)) : own.SkipLast(request.Retention.Last);
-                Snapshots.RemoveAll(expired.Contains);
+                Snapshots.RemoveAll(one => own.Contains(one) && request.Forget.Contains(one.Snapshot.Id));
                 return new();
             default:
                 return new();

@@ -102,7 +102,7 @@ internal sealed class BackupSetTests
         _rig.Reset("wal");
         for (var count = 0; count < 3; count++)
             Save("broken");
-        _rig.Restore("data");
+        _rig.RestoreEarlier("data");
         Assert.That(_rig.Data, Is.EqualTo("1 1"));
     }
 

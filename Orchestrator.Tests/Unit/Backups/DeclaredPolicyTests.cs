@@ -134,6 +134,20 @@ internal sealed class DeclaredPolicyTests
             Is.EqualTo("second"u8.ToArray()));
     }
 
+    [Test]
+    public async Task A_rollback_brings_back_no_earlier_S3_key([Values] bool isRenamed)
+    {
+        foreach (var (name, key) in new[] { ("key", "revoked"), (isRenamed ? "new-key" : "key", "valid") })
+            await _cluster.OkAsync(Deploy, Compose(
+                $"repository: 's3:https://s3.test/b', password-secret: restic, access-key-secret: {name}, secret-key-secret: {name}")
+                .Replace("secrets: { ", $"secrets: {{ {name}: {{ content: {key} }}, ", StringComparison.Ordinal));
+
+        await _cluster.OkAsync(Rollback);
+
+        var repository = Policies.Single().Settings.Repository;
+        Assert.That(RepositorySecrets.Resolve(_cluster.State, "", repository).SecretKey, Is.EqualTo("valid"));
+    }
+
     [TestCase(Deploy + " --prune", "shop_")]
     [TestCase("apply -f -", "")]
     public async Task Claims_and_claim_templates_declare_policies(string command, string prefix)

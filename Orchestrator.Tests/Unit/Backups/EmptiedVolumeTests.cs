@@ -11,7 +11,7 @@ internal sealed class EmptiedVolumeTests
         rig.BackUp("data");
         rig.ForgetRuns();
         Assert.That(rig.BackUp("data").Warning, Does.Contain("has no files").And.Contain("--accept data"));
-        Assert.That(rig.Restore("data").Warning, Does.Contain("was emptied"));
+        Assert.That(rig.RestoreEarlier("data").Refusal, Does.Contain("was emptied"));
         Assert.That(rig.Data, Is.EqualTo("orders"));
     }
 
@@ -68,7 +68,7 @@ internal sealed class EmptiedVolumeTests
         Assert.That(rig.BackUp("data"), Has.Property("Error").Empty.And.Property("Warning").Contains("--accept data"));
         rig.Write("schema+later-orders");
         Assert.That(rig.BackUp("data").Warning, Does.Contain("--accept data"));
-        Assert.That(rig.Restore("data").Warning, Does.Contain("--snapshot"));
+        Assert.That(rig.RestoreEarlier("data").Refusal, Does.Contain("was replaced"));
         Assert.That(rig.Data, Is.EqualTo("schema+orders"));
         Assert.That(rig.BackUp("data").Warning, Is.Empty);
     }
@@ -85,6 +85,17 @@ internal sealed class EmptiedVolumeTests
             rig.BackUp("data");
         rig.BackUp("data", accepts: true);
         Assert.That((rig.BackUp("data").Warning, rig.Saved("data")), Is.EqualTo(("", "new")));
+    }
+
+    [Test]
+    public void A_volume_of_a_set_that_was_initialized_again_needs_a_choice()
+    {
+        var rig = Saved(keepLast: 1, "data", "wal").Upgrade();
+        rig.FilesCreatedAt = rig.Cluster.Plane.Now;
+        rig.Write("x");
+        Assert.That(rig.BackUp("data"), Has.Property("Error").Empty.And.Property("Warning").Contains("--accept data"));
+        rig.RestoreEarlier("data");
+        Assert.That(rig.Data, Is.EqualTo("orders orders"));
     }
 
     private static BackupRig Saved(int keepLast, params string[] volumes)

@@ -76,7 +76,7 @@ internal sealed class MemberDumpTests
         Assert.That(BackUp("b").Warning, Does.Contain("was replaced"));
         Assert.That(_rig.Saved(Template), Is.EqualTo("many-rows a b"));
         if (restores)
-            _rig.Finish(_rig.Queue(Template, run => run with { Source = Template }));
+            _rig.Finish(_rig.Queue(Template, run => run with { Source = Template, Snapshot = _rig.Snapshots[0].Snapshot.Id }));
         else
             _rig.BackUp(Template, accepts: true);
         Assert.That(_rig.Data, Does.StartWith(restores ? "many-rows" : "b"));

@@ -58,14 +58,13 @@ public sealed class ManagerCertificateTests
     {
         WriteLog();
         var identity = new LiveIdentity(_founder.Identity);
-        var right = _context;
-        _context = new HostContext(right.Options, new FakeTimeProvider(right.Now.AddDays(daysOff)), right.Logging);
+        _time.Set(TimeSpan.FromDays(daysOff));
         Assert.That(Renew(identity), Is.EqualTo(isRenewed));
 
-        _context = right;
+        _time.Set(TimeSpan.FromDays(-daysOff));
 
         Assert.That(Renew(identity), Is.EqualTo(isRenewed));
-        Assert.That(identity.Current.Validity.Contains(right.Now), Is.True);
+        Assert.That(identity.Current.Validity.Contains(_context.Now), Is.True);
     }
 
     [Test]

@@ -1,6 +1,7 @@
 using Orchestrator.Executable.Configuration;
 using Orchestrator.NodeAgent;
 using Orchestrator.NodeAgent.Images;
+using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.Tests.Unit.Images;
 
@@ -81,7 +82,7 @@ public sealed class DiskMonitorTests
             4 1 0:60 / /shared rw - nfs4 server:/ rw
             5 1 8:32 / /input ro - xfs /dev/sdc ro
             """;
-        var assignment = Tasks.Assignments.Of();
+        var assignment = Assignments.Of();
         Mount[] mounts =
         [
             new() { Type = MountType.Volume, Target = "/data/" }, new() { Type = MountType.Bind, Target = "/wal" },

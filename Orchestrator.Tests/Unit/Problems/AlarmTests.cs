@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Control.Store;
 using Orchestrator.Manager.Api.Webhooks;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader.Webhooks;

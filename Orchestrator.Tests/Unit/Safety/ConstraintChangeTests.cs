@@ -93,6 +93,24 @@ public sealed class ConstraintChangeTests
         Assert.That(_cluster.NodesOf(web), Is.EqualTo("b"));
     }
 
+    [Test]
+    public void The_last_global_task_of_an_older_template_stays_until_another_node_serves()
+    {
+        Label("web", "a");
+        var web = Create(ModeKind.Global, budget: 1);
+        Plane.UpdateService(web, spec => spec with { Template = spec.Template with { Placement = null } }, template: true);
+        Plane.ChangeNode("b", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        Plane.ChangeNode("c", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        _cluster.Run();
+        Plane.UpdateService(web, spec => Requiring(spec, "web"));
+        _cluster.Run();
+        Plane.UpdateService(web, spec => Requiring(spec, "typo"));
+        Label("web", "b");
+        _cluster.Run(rounds: 2);
+        Plane.ChangeNode("b", node => node with { Spec = node.Spec with { Availability = Availability.Active } });
+        Assert.That(FewestReady(web), Is.EqualTo(1));
+    }
+
     [TestCase(FailureAction.Pause, UpdateState.Paused, 3)]
     [TestCase(FailureAction.Rollback, UpdateState.RollbackCompleted, 3)]
     [TestCase(FailureAction.Continue, UpdateState.Completed, 0)]

@@ -127,6 +127,36 @@ public sealed class PrimaryLastTests
         Assert.That(Primaries.Of(State, _db)?.Id, Is.EqualTo(primary.Id));
     }
 
+    [Test]
+    public void Scaling_down_removes_the_primary_last_and_only_with_a_ready_successor([Values(2, 3)] int slot)
+    {
+        var tasks = Create();
+        var (staying, primary, standby) = (tasks[0], tasks[slot - 1], tasks[4 - slot]);
+        Plane.ReportRole(primary);
+        Plane.UpdateService(_db, spec => spec with { Mode = spec.Mode with { Replicas = 1 } });
+        Plane.Settle();
+        Assert.That((Stays(primary), Stays(standby)), Is.EqualTo((true, false)));
+
+        SetError("not ready");
+        Plane.Report(standby, TaskState.Shutdown);
+        Plane.Settle();
+        Assert.That(Stays(primary));
+
+        SetError("");
+        Plane.Settle();
+        Assert.That(Stays(primary), Is.False);
+
+        void SetError(string error) => Plane.Apply(
+            Change.Update(State.Task(staying.Id)! with { Status = staying.Status.WithError(error) }));
+    }
+
+    [Test]
+    public void A_database_image_stops_first_in_any_order([Values("postgres:17", "app:1")] string image)
+    {
+        var template = new TaskTemplate { Container = new() { Image = image, Mounts = [VolumeCluster.Named("data")] } };
+        Assert.That(WritableMounts.NeedSingleWriter(template, UpdateOrder.StartFirst), Is.EqualTo(image != "app:1"));
+    }
+
     private static ServiceSpec Budgeted(ServiceSpec spec) =>
         spec with { Labels = spec.Labels.Add("swarmnet.max-unavailable", "1") };
 

@@ -1,8 +1,10 @@
 using System.Buffers;
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Executable.Recovery;
@@ -51,6 +53,48 @@ public sealed class VolumeRecoveryTests
         Restore(_backup);
         Connect(order);
         AssertRunsOn(newest);
+    }
+
+    [Test]
+    public void A_node_that_missed_the_switch_does_not_run_its_old_copy()
+    {
+        _cluster.Scale(_db, 0);
+        _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
+        SwitchTo("b");
+        StoreIdentities("b");
+        var newest = Current;
+        Restore(_backup);
+        _cluster.Plane.Apply([.. BackupScheduler.AfterRestore(State, _cluster.Plane.Now, "restored")]);
+        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Set(NodeState.Down, "b");
+
+        _cluster.Scale(_db, 1);
+        Assert.That(_cluster.Plane.Wanted(_db).Single().Status.Error, Does.Contain("a newer copy of volume data may be on node b"));
+        Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.Contain("may be on node b"));
+        Assert.That(new MoveGroup(State, [Current], default).Obstacle(), Does.Contain("may be on node b"));
+
+        Connect("b");
+        AssertRunsOn(newest);
+    }
+
+    [Test]
+    public void A_copy_from_another_restore_becomes_current_only_on_an_earlier_node([Values] bool wasNode)
+    {
+        var original = Current;
+        _cluster.Plane.Apply([.. BackupScheduler.AfterRestore(State, _cluster.Plane.Now, "rehearsal")]);
+        SwitchTo("b");
+        StoreIdentities("b");
+        var newest = Current;
+        Restore(_backup);
+        var node = State.Nodes["b"];
+        node = node with
+        {
+            Meta = node.Meta with { CreatedAt = wasNode ? node.Meta.CreatedAt : _cluster.Plane.Now.AddDays(1) },
+            Description = node.Description with { Volumes = VolumeIdentities.ToStore(State, node.Id, _disks["b"].Volumes!) },
+        };
+        _cluster.Plane.Apply([.. new VolumeRecovery(State, node, _cluster.Plane.Now).Decide()]);
+        Assert.That(Current.Key, Is.EqualTo(wasNode ? newest.Key : original.Key));
+        Assert.That(State.Volumes.Keys, Does.Contain(newest.Key));
     }
 
     [Test]

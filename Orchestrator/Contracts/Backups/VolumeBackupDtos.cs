@@ -127,6 +127,12 @@ public sealed record BackupRunDto
     /// <summary>Nanoseconds for which the tasks were stopped.</summary>
     public long Downtime { get; set; }
 
+    /// <summary>The snapshots that the retention has deleted after this backup.</summary>
+    public IReadOnlyList<RemovedSnapshotDto>? Removed { get; set; }
+
+    /// <summary>The end of a dump command's standard error, or how to undo a restore.</summary>
+    public string? Note { get; set; }
+
     public string? Waiting { get; set; }
 
     public string? Error { get; set; }
@@ -136,6 +142,15 @@ public sealed record BackupRunDto
     public DateTimeOffset CreatedAt { get; set; }
 
     public DateTimeOffset UpdatedAt { get; set; }
+}
+
+public sealed record RemovedSnapshotDto
+{
+    /// <summary>The first 8 digits.</summary>
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public DateTimeOffset Time { get; set; }
 }
 
 /// <summary>Selects the snapshots of a volume.</summary>
@@ -181,6 +196,9 @@ public sealed record VolumeSnapshotDto
 
     /// <summary>It was taken after the volume was replaced, so it is not restored by default.</summary>
     public bool Replaced { get; set; }
+
+    /// <summary>It holds the data that a restore then overwrote.</summary>
+    public bool? BeforeRestore { get; set; }
 
     /// <summary>The other volumes that were saved in the same stop.</summary>
     public IReadOnlyList<string>? Together { get; set; }

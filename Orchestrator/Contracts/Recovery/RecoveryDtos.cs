@@ -39,4 +39,7 @@ public sealed record RestoreResponseDto
 
     /// <summary>Autolock is on, with the unlock key from the time of the backup.</summary>
     public bool AutoLock { get; set; }
+
+    /// <summary>When the cluster that wrote the backup was itself restored; absent if it never was.</summary>
+    public DateTimeOffset? ForkedAt { get; set; }
 }

@@ -34,8 +34,14 @@ internal static class BackupScheduler
     /// For a state that is restored from the past. Repeating one of its restores would discard newer data, and an
     /// immediate backup would hide the newest snapshot behind an outdated one.
     /// </summary>
-    public static IEnumerable<Change> AfterRestore(StateSnapshot state, DateTimeOffset now) =>
+    /// <param name="identity">random, for the restored cluster's snapshots</param>
+    public static IEnumerable<Change> AfterRestore(StateSnapshot state, DateTimeOffset now, string identity) =>
     [
+        Change.Update(state.Cluster! with
+        {
+            Forks = state.Cluster.Forks.Add(new() { Id = BackupOwners.ForkPrefix + identity, At = now }),
+        }),
+        .. state.All(StoredKinds.BackupRuns).Values.SelectMany(run => ScratchServices.Remove(state, run)),
         .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsOver).Select(Change.Delete),
         .. state.All(StoredKinds.BackupPolicies).Values.Select(
             policy => Change.Update(policy with { ScheduledUntil = now })),

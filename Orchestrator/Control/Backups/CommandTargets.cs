@@ -19,8 +19,7 @@ internal static class CommandTargets
         // Readers and jobs, such as an exporter, are used only if there is no other task.
         var best = running.GroupBy(task => task.Run > 0 || !VolumeMounts.Of(view, task).Any(
             mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)).MinBy(group => group.Key)?.ToArray()
-            ?? throw BackupRunException.Conflict(
-                $"no running task mounts volume {run.Volume}, so the command cannot run");
+            ?? throw BackupRunException.Conflict(NoTask(run.Volume));
         if (best.DistinctBy(task => task.ServiceId).Count() > 1)
             throw BackupRunException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
                 + "where the command should run: mount it read-only in the others, or use --consistency stop");
@@ -30,6 +29,8 @@ internal static class CommandTargets
             : throw BackupRunException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
                 + "that the author of the command lacked: a user who may enter the task must set the command again");
     }
+
+    public static string NoTask(string volume) => $"no running task mounts volume {volume}, so the command cannot run";
 
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {

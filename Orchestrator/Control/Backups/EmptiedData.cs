@@ -8,10 +8,11 @@ internal static class EmptiedData
 {
     /// <summary>Adds the evidence to a request that reads the volume while its tasks run.</summary>
     public static ResticStreamRequest WithCheck(
-        ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy)
+        ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
-        // In a set, a cache that is rebuilt at each start would discredit the snapshots of all other volumes.
-        if (run.AcceptsData || run.Group.Length > 0 || run.Lineage != copy.Lineage)
+        var isInSet = run.Group.Length > 0;
+        if (run.AcceptsData || run.Lineage != copy.Lineage
+            || (isInSet && node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) != true))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
             .Where(one => one.Phase == BackupPhase.Succeeded && (one.BytesDone > 0 || one.AcceptsData))
@@ -20,9 +21,16 @@ internal static class EmptiedData
             return request;
         // A move creates all files again, and so does a member that copies the data of the others.
         if (run.Member is null && copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
-            request = request with { HadDataAt = last.PhaseStartedAt };
-        var isComparable = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty
-            && (last.IsRestore || last.Settings.Command.SequenceEqual(run.Settings.Command));
+            request = request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) };
+        // A cache that is rebuilt at each start would discredit the whole set, so its size must have halved too.
+        if (isInSet)
+            return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
+        // Also after a change of the command, since the new one may fail without an exit code.
+        var isComparable = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty;
         return isComparable ? request with { MinDumpBytes = last.BytesDone / 2 } : request;
     }
+
+    /// <summary>For a database in one file, such as SQLite. Small state files vary too much in size.</summary>
+    private static long MinFileBytesAfter(BackupRun last) =>
+        last.Settings.Command.IsEmpty && last.BytesDone >= 64 * 1024 ? last.BytesDone / 10 : 0;
 }

@@ -4,13 +4,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides when the database on a new, empty copy can read a dump. Pure.</summary>
+/// <summary>Decides when the database on a new copy can read a dump. Pure.</summary>
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
     /// <summary>For pulling the image and initializing the database.</summary>
     public static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(15);
 
-    /// <summary>Database images initialize with a temporary server, which a health check may reach.</summary>
+    /// <summary>
+    /// The node has seen the task listen, see <see cref="Assignment.MustListen"/>. These delays are for the images
+    /// without ports, and for older nodes.
+    /// </summary>
     private static readonly TimeSpan DelayWithCheck = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan DelayWithoutCheck = TimeSpan.FromSeconds(30);
@@ -20,7 +23,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     {
         if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.Serves) is { } ready)
         {
-            var hasCheck = HasCheck(state.SpecOf(ready));
+            var hasCheck = HasCheck(state.SpecOf(ready)) || run.CopiesFiles; // nothing is initialized then
             if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
                 return null;
             return $"task {state.NameOf(ready)} " + (hasCheck
@@ -38,6 +41,8 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     {
         if (RunTransitions.ProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
             return problem;
+        if (CrashLoop() is { } crash)
+            return crash;
         var siblings = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
         var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
             other.IsRestore && other.Namespace == run.Namespace && siblings.Contains(other.Volume)).ToList();
@@ -47,9 +52,12 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         if (restores.Exists(other => !other.IsOver && other.Phase != BackupPhase.Starting))
             return null;
         return now - restores.Append(run).Max(other => other.PhaseStartedAt) > StartLimit
-            ? $"no task became ready on the empty volume in {StartLimit.TotalMinutes:0} minutes: {ReasonToWait()}"
+            ? $"no task became ready on the new copy in {StartLimit.TotalMinutes:0} minutes: {ReasonToWait()}"
             : null;
     }
+
+    public static string EmptyCopyAdvice(Volume copy) => "If the database cannot start on its files, add "
+        + $"--node {copy.Hostname} to load the dump into an empty copy of the volume";
 
     /// <summary>A task that can run the restore command, placed or waiting.</summary>
     public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
@@ -58,6 +66,18 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
             .Where(task => task.Run == 0 && VolumeMounts.NeedsVolumes(task)
                 && DumpLoads.IsWritten(copy, VolumeMounts.Of(state, task)))
             .MaxBy(task => task.Meta.CreatedAt);
+
+    private string? CrashLoop()
+    {
+        if (WriterOf(state, copy) is not { } writer)
+            return null;
+        var failed = state.TasksOf(writer.ServiceId).Values.Where(task =>
+            task is { IsIsolated: true, Status.State: TaskState.Failed } && task.Meta.CreatedAt > run.Meta.CreatedAt);
+        if (failed.Count() < Defaults.CrashLoopFailures)
+            return null;
+        return $"the task on the new copy keeps failing: {failed.MaxBy(task => task.Meta.CreatedAt)!.Status.Error}"
+            + (run.CopiesFiles ? $". {EmptyCopyAdvice(copy)}" : "");
+    }
 
     private static bool HasCheck(ServiceSpec spec) =>
         spec.Template.Container.Health is { Test: [not "NONE", ..] } || ProbeOptions.DelaysReadiness(spec.Labels);

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
@@ -41,12 +42,18 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
             Group = others.Count > 0 ? run.Id : "",
         };
         if (!isDump)
-            first = first with { LoadsNewCopy = false, Settings = run.Settings with { Command = [] } };
+            first = AsFileRestore(first);
         var ofSiblings = isDump || !WarnsOfSiblings ? [] : WarningsOfSiblings(snapshot, others);
         foreach (var warning in WarningsOf(snapshot).Concat(ofSiblings))
             first = first.Warned(warning);
         return [first, .. others.Select(volume => RunOf(volume, snapshot))];
     }
+
+    private static BackupRun AsFileRestore(BackupRun one) => one with
+    {
+        LoadsNewCopy = false, CopiesFiles = false, UsesScratchService = false,
+        Settings = one.Settings with { Command = [] },
+    };
 
     /// <summary>Without their service and one of the two copies, only the snapshots show that they belong together.
     /// </summary>
@@ -72,19 +79,52 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
                 + $"{history.FlawOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
             : $"the repository has no snapshot of volume {run.Source}");
 
-    /// <summary>A spool may be empty by design. Skipping its set would discard the other volumes' newer data.</summary>
+    /// <summary>The default is a guess if other data may be newer. Only the user knows which is right.</summary>
     private void RequireClearChoice(ResticSnapshot chosen)
     {
-        foreach (var newer in history.SnapshotsOf(run.Source).Reverse().TakeWhile(one => one.Id != chosen.Id))
-        {
-            var emptied = history.EmptiedIn(run.Source, newer);
-            if (emptied.Length > 0 && emptied.Length <= SnapshotNames.PartnersOf(newer).Count())
-                throw BackupRunException.Conflict(
-                    $"volume {emptied[0]} was empty in a recent backup, unlike the volumes saved with it. Add "
-                    + $"--snapshot {newer.Id[..8]} to restore that backup, or --snapshot {chosen.Id[..8]} for the "
-                    + "last one in which it had files");
-        }
+        var (owners, snapshots) = (history.Owners, history.SnapshotsOf(run.Source));
+        var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
+        var suspect = snapshots.SkipWhile(one => one.Id != chosen.Id).Skip(1)
+            .LastOrDefault(one => owners.RankOf(one) >= owners.RankOf(chosen) && history.IsSuspect(run.Source, one));
+        if (suspect is not null)
+            throw BackupRunException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
+                + $"{history.FlawOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, or {good}");
+        var rival = snapshots.LastOrDefault(one => owners.HasDiverged(one) && history.FlawOf(run.Source, one) is null
+            && owners.RankOf(one) < owners.RankOf(chosen) && (one.Time > chosen.Time || !owners.IsOwn(chosen)));
+        if (rival is not null)
+            throw BackupRunException.Conflict("the original of a restored cluster has continued its backups. Add "
+                + $"--snapshot {rival.Id[..8]} for the original's data of {TimeOf(rival)}, or {good}");
+        var other = snapshots.LastOrDefault(one => history.FlawOf(run.Source, one) is null
+            && SnapshotNames.OwnerOf(one) != SnapshotNames.OwnerOf(chosen)
+            && (owners.IsOfUnrelatedFork(chosen) || (owners.IsOfUnrelatedFork(one) && one.Time > chosen.Time)));
+        if (other is not null && !owners.IsOwn(chosen))
+            throw BackupRunException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
+                + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {good}");
+        if (NewerCopyThan(chosen) is { } copy)
+            throw BackupRunException.Conflict($"node {copy.Hostname} has a copy of the volume that is newer than its "
+                + $"backup. To use it, scale the service to 0, and run swarmnet volume reset --node {copy.NodeId} "
+                + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {good}");
     }
+
+    /// <summary>A move or a failover leaves such a copy. It matters only when the current one lacks its data.</summary>
+    private Volume? NewerCopyThan(ResticSnapshot snapshot)
+    {
+        if (run.Source != run.Volume
+            || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
+            return null;
+        var lineage = SnapshotNames.LineageOf(snapshot);
+        var hasFailedOver = active.Warning.Length > 0 && active.Lineage != lineage;
+        if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false })
+            return null;
+        return state.Volumes.StartingWith($"{active.Name}/").Select(row => row.Value)
+            .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, Removal.Length: 0 }
+                && copy.Lineage == lineage && state.Node(copy.NodeId) is { IsDown: false }
+                && copy.Generation > snapshot.Time.ToUnixTimeMilliseconds())
+            .MaxBy(copy => copy.Generation);
+    }
+
+    private static string TimeOf(ResticSnapshot snapshot) =>
+        FormattableString.Invariant($"{snapshot.Time.UtcDateTime:u}");
 
     private BackupRun RunOf(string volume, ResticSnapshot chosen)
     {
@@ -99,10 +139,10 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         if (state.Node(run.NodeId!.Value) is { } node
             && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
             throw Torn(chosen, problem);
-        return run with
+        return AsFileRestore(run) with
         {
             Id = RunGroups.MemberId(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
-            Volume = volume, Source = volume, Snapshot = match.Id, LoadsNewCopy = false,
+            Volume = volume, Source = volume, Snapshot = match.Id,
             Lineage = history.LineageOf(volume).AfterRestoreOf(match),
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
@@ -114,13 +154,18 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
 
     private IEnumerable<string> WarningsOf(ResticSnapshot snapshot)
     {
-        if (SnapshotNames.OtherClusterOf(snapshot, state.Cluster!.Id) is { } other)
+        if (history.Owners.RankOf(snapshot) == 0 && SnapshotNames.OwnerOf(snapshot) is { } other)
             yield return $"snapshot {snapshot.Id[..8]} was taken by another cluster, {other}";
-        if (history.FlawOf(run.Source, snapshot) is { } flaw)
+        var own = BackupCatalog.ActiveCopies(state, run.Namespace, run.Source).Select(copy => copy.NodeId);
+        var silent = new PendingReports(state, default).Unreported.ExceptBy(own, node => node.Id).ToList();
+        if (silent.Count > 0 && run.Source == run.Volume)
+            yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
+                + string.Join(", ", silent.Take(5).Select(node => node.Description.Hostname));
+        if (!SnapshotNames.IsUndo(snapshot) && history.FlawOf(run.Source, snapshot) is { } flaw)
             yield return $"snapshot {snapshot.Id[..8]} {flaw}";
-        var newest = history.SnapshotsOf(run.Source)[^1];
+        var newest = history.SnapshotsOf(run.Source).LastOrDefault(one => !SnapshotNames.IsUndo(one), snapshot);
         if (run.Snapshot.Length == 0 && history.FlawOf(run.Source, newest) is { } reason)
-            yield return FormattableString.Invariant($"the restored data is from {snapshot.Time.UtcDateTime:u}, ")
+            yield return $"the restored data is from {TimeOf(snapshot)}, "
                 + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";
     }
 

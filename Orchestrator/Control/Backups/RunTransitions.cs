@@ -92,7 +92,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
             return evictions;
         if (run.LoadsNewCopy)
-            return BeginLoad();
+            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Members) : BeginLoad();
         foreach (var member in Members)
             VolumeSwitch.Complete(_draft, TargetOf(member)!, ActiveOf(member));
         return EndRestore(Members);
@@ -123,12 +123,17 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         {
             // The backup begins again, as that of a replaced volume.
             _draft.Put(emptied with { Origin = run.Id });
-            return Enter(BackupPhase.Preparing, [(run with { Warning = "" }).Warned(result.Error)]);
+            // The others of a set are under way, so a member only repeats its step.
+            return run.Group.Length > 0
+                ? Enter(run.Phase, [run.Warned(result.Error).Warned(ReplacedWarning(run))])
+                : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).Warned(result.Error)]);
         }
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
+        if (result.Note.Length > 0 && state.Level >= Formats.Version05)
+            next = next with { Note = result.Note };
+        next = next.Warned(result.Warning);
         if (result.Error.Length > 0)
             return AfterError(next, result.Error);
-        next = next.Warned(result.Warning);
         var done = result.Bytes > 0 ? next with { BytesDone = result.Bytes, BytesTotal = result.Bytes } : next;
         return run.Phase switch
         {
@@ -138,11 +143,20 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                 Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
             BackupPhase.Saving when Members.Length > 1 => [Change.Update(done)],
             BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
+            BackupPhase.Restoring when run.CopiesFiles => LossOf(run) is { } loss ? Fail(loss) : BeginLoad(),
             BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
             BackupPhase.Importing => EndRestore([done]),
-            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Members.Select(one => one.Warned(result.Warning))),
+            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Members.Select(Pruned)),
             _ => throw new UnreachableException(),
         };
+
+        BackupRun Pruned(BackupRun member)
+        {
+            var listed = listings.Where(one => one.Volume == member.Volume).SelectMany(one => one.Result.Snapshots);
+            var removed = result.Snapshots.IntersectBy(listed.Select(one => one.Id), one => one.Id)
+                .Select(one => new ResticSnapshot { Id = one.Id[..8], Time = one.Time });
+            return member.Warned(result.Warning) with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
+        }
     }
 
     /// <summary>
@@ -240,8 +254,11 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                 if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
                     warnings.Add(unsaved);
             }
-            var parent = history.SnapshotsOf(member.Volume)
-                .LastOrDefault(one => SnapshotNames.KindOf(one) == kind && history.IsOwn(one));
+            var related = history.SnapshotsOf(member.Volume).Where(one => history.Owners.RankOf(one) > 0).ToList();
+            if (related is [.., var newest] && history.Owners.HasDiverged(newest))
+                warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
+                    + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
+            var parent = related.FindLast(one => SnapshotNames.KindOf(one) == kind);
             prepared.Add(member with
             {
                 Parent = parent?.Id ?? "", Lineage = lineage,
@@ -254,8 +271,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     }
 
     private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
-        $"{ReleasedTexts.VolumeReplaced}, so its earlier snapshots are kept and remain the default of a restore. "
-        + "Restore one, or accept the current data with swarmnet volume backup --accept "
+        $"{ReleasedTexts.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
+        + "or accept the current data with swarmnet volume backup --accept "
         + BackupCatalog.Arguments(member.Namespace, member.Volume));
 
     private ImmutableArray<Change> BeginRestore(SnapshotHistory history)
@@ -286,10 +303,14 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
     private ImmutableArray<Change> BeginLoad()
     {
-        if (ActiveOf(run) is not [var lost])
+        var earlier = ActiveOf(run);
+        if (earlier.Length > 1 || (earlier.Length == 0 && !run.UsesScratchService))
             return Fail(ReplacedError);
-        DumpLoads.Begin(_draft, TargetOf(run)!, lost);
-        return Enter(BackupPhase.Starting, [run]);
+        var scratch = run.UsesScratchService ? ScratchServices.Create(state, run, now) : [];
+        if (run.UsesScratchService && scratch.IsEmpty)
+            return Fail($"no service writes to volume {run.Source} any more");
+        DumpLoads.Begin(_draft, TargetOf(run)!, earlier.SingleOrDefault(), run.CopiesFiles);
+        return Enter(BackupPhase.Starting, [run]).AddRange(scratch);
     }
 
     private ImmutableArray<Change> EndRestore(BackupRun[] members)
@@ -297,7 +318,19 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         foreach (var member in members)
             if (member.Lineage.Length > 0 && ActiveOf(member) is [var copy] && copy.NodeId == member.NodeId)
                 _draft.Put(copy with { Origin = member.Lineage });
-        return Release(BackupPhase.Succeeded, members);
+        return Release(BackupPhase.Succeeded, members.Select(WithUndoAdvice));
+    }
+
+    private BackupRun WithUndoAdvice(BackupRun member)
+    {
+        var earlier = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/")
+            .Select(row => row.Value).FirstOrDefault(copy => IsHeldBy(copy, member) && IsReachable(copy)
+                && CopiesOf(member).Any(one => one.Key == copy.Key && one.IsStale));
+        return earlier is null || state.Level < Formats.Version05 ? member : member with
+        {
+            Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
+                + $"--node {earlier.Hostname} --copy {earlier.EngineName} {EngineNames.Arguments(earlier.Name)}",
+        };
     }
 
     /// <returns>why the copy that the run reads or fills is unusable; null if it is not</returns>
@@ -331,16 +364,18 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         if (phase == BackupPhase.Failed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
             members = members.Select(member => member.Warned(
                 "the command may have applied a part of the dump: repeat the restore before you use the data"));
+        if (phase == BackupPhase.Failed && run.IsRestore && state.Level >= Formats.Version05)
+            members = members.Select(member => member with { FailedIn = run.Phase });
         IEnumerable<Change> tasks = [];
         if (LoadingCopy is { } loading)
             tasks = phase == BackupPhase.Succeeded
-                ? DumpLoads.Complete(state, loading, now)
+                ? DumpLoads.Complete(state, _draft, loading, now)
                 : DumpLoads.Undo(state, _draft, loading, now);
         foreach (var copy in Members.SelectMany(one => CopiesOf(one).Where(copy => IsHeldBy(copy, one))).ToArray())
             VolumeHolds.Release(_draft, copy);
         return Enter(phase, run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
             ? members.Select(member => member with { Downtime = now - stopped })
-            : members).AddRange(tasks);
+            : members).AddRange(tasks).AddRange(ScratchServices.Remove(state, run));
     }
 
     private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> members)

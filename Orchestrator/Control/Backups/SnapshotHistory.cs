@@ -15,12 +15,11 @@ internal sealed class SnapshotHistory
     private readonly Dictionary<string, VolumeLineage> _lineages = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Volume, string? Set), ResticSnapshot> _bySet = [];
     private readonly HashSet<string> _failed = [];
-    private readonly ClusterId _cluster;
 
     public SnapshotHistory(StateSnapshot state, string space, IEnumerable<VolumeSnapshots> listings)
     {
         var catalog = new BackupCatalog(state);
-        _cluster = state.Cluster!.Id;
+        Owners = new BackupOwners(state.Cluster!);
         foreach (var listing in listings)
         {
             var (volume, snapshots) = (listing.Volume, listing.Result.Snapshots);
@@ -36,6 +35,8 @@ internal sealed class SnapshotHistory
         }
     }
 
+    public BackupOwners Owners { get; }
+
     public VolumeSnapshots? ListingOf(string volume) => _listings.GetValueOrDefault(volume);
 
     public VolumeLineage LineageOf(string volume) => _lineages[volume];
@@ -43,7 +44,7 @@ internal sealed class SnapshotHistory
     /// <summary>Oldest first.</summary>
     public ImmutableArray<ResticSnapshot> SnapshotsOf(string volume) => ListingOf(volume)?.Result.Snapshots ?? [];
 
-    public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.IsOwn(snapshot, _cluster);
+    public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
 
     /// <returns>the partner's snapshot from the same stop; null if it is missing</returns>
     public ResticSnapshot? Match(ResticSnapshot snapshot, string partner) =>
@@ -54,6 +55,8 @@ internal sealed class SnapshotHistory
     {
         if (_failed.Contains(snapshot.Id))
             return "is from a backup that failed";
+        if (SnapshotNames.IsUndo(snapshot))
+            return "was taken just before a restore";
         if (_lineages[volume].IsReplaced(snapshot))
             return $"was taken after volume {volume} was replaced";
         // Without any snapshot, the partner's repository is unknown or unreadable, which says nothing about one set.
@@ -69,6 +72,15 @@ internal sealed class SnapshotHistory
             : null;
     }
 
+    /// <summary>It is complete, and only a user knows whether its data supersedes the earlier data.</summary>
+    public bool IsSuspect(string volume, ResticSnapshot snapshot)
+    {
+        if (_failed.Contains(snapshot.Id) || SnapshotNames.IsUndo(snapshot))
+            return false;
+        var partners = SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
+        return partners.All(partner => Match(snapshot, partner) is not null) && FlawOf(volume, snapshot) is not null;
+    }
+
     /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>
     public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
     [
@@ -76,7 +88,7 @@ internal sealed class SnapshotHistory
             (name == volume ? snapshot : Match(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
     ];
 
-    /// <returns>the newest good snapshot, preferably of this cluster; null if there is none</returns>
+    /// <returns>the newest good snapshot, preferably of this cluster or its original; null if there is none</returns>
     public ResticSnapshot? DefaultOf(string volume) =>
-        SnapshotsOf(volume).OrderBy(IsOwn).LastOrDefault(snapshot => FlawOf(volume, snapshot) is null);
+        SnapshotsOf(volume).OrderBy(Owners.RankOf).LastOrDefault(snapshot => FlawOf(volume, snapshot) is null);
 }

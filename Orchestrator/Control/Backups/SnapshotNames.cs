@@ -9,12 +9,17 @@ internal static class SnapshotNames
     public const string Dump = "dump";
     public const string Cluster = "cluster";
 
+    /// <summary>Of the pushed images that the cluster state needs.</summary>
+    public const string ImageHost = "swarmnet-images";
+
     private const string KindPrefix = "kind=";
     private const string ClusterPrefix = "cluster=";
     private const string LineagePrefix = "lineage=";
     private const string ReplacesPrefix = "replaces=";
     private const string PartnerPrefix = "with=";
     private const string AcceptedTag = "accepted";
+    private const string UndoTag = "before-restore";
+    private const string ImagePrefix = "image=";
 
     /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
     private const string SetPrefix = "set=";
@@ -27,20 +32,26 @@ internal static class SnapshotNames
 
     public static string FileOf(BackupRun run) => run.IsCluster ? "cluster.bak" : "dump";
 
-    /// <summary>Retention applies to these only, so a new cluster never prunes the backups of a lost one.</summary>
-    public static ImmutableArray<string> OwnerTags(ClusterId cluster) =>
-        [ResticSnapshot.Tag, ClusterPrefix + cluster.Value];
+    /// <summary>Retention applies to these only, so a cluster never prunes the backups of another.</summary>
+    public static ImmutableArray<string> OwnerTags(Cluster cluster) =>
+        [ResticSnapshot.Tag, ClusterPrefix + new BackupOwners(cluster).Own];
 
-    public static bool IsOwn(ResticSnapshot snapshot, ClusterId cluster) =>
-        snapshot.Tags.Contains(ClusterPrefix + cluster.Value);
+    /// <returns>the identity of the cluster that took the snapshot</returns>
+    public static string? OwnerOf(ResticSnapshot snapshot) => ValuesOf(snapshot, ClusterPrefix).FirstOrDefault();
 
-    /// <returns>the id of the cluster that took the snapshot; null if it is <paramref name="own"/></returns>
-    public static string? OtherClusterOf(ResticSnapshot snapshot, ClusterId own) =>
-        ValuesOf(snapshot, ClusterPrefix).FirstOrDefault(id => id != own.Value);
+    /// <summary>Of a pushed image's snapshot, and of the cluster snapshots that need the image.</summary>
+    public static string ImageTag(string image) => ImagePrefix + image.Split(':')[^1];
+
+    /// <summary>Of the data that a dump is about to overwrite. It counts as replaced, so it is never a default.
+    /// </summary>
+    public static ImmutableArray<string> UndoTagsOf(Cluster cluster, Volume copy) =>
+        [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage, UndoTag];
+
+    public static bool IsUndo(ResticSnapshot snapshot) => snapshot.Tags.Contains(UndoTag);
 
     /// <summary>The partners come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
     /// <param name="copy">null for the cluster state</param>
-    public static ImmutableArray<string> TagsOf(BackupRun run, ClusterId cluster, Volume? copy, BackupRun[] members)
+    public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] members)
     {
         List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
         if (copy is not null)

@@ -2,8 +2,12 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>Decides which snapshots the retention removes. Pure.</summary>
 /// <param name="rulesOf">by volume; null without a policy</param>
-internal sealed class SnapshotRetention(SnapshotHistory history, Func<string, BackupRetention?> rulesOf)
+internal sealed class SnapshotRetention(
+    SnapshotHistory history, Func<string, BackupRetention?> rulesOf, DateTimeOffset now)
 {
+    /// <summary>A backup after an accident must not displace the good snapshot of the same period.</summary>
+    public static readonly TimeSpan MinAge = TimeSpan.FromHours(48);
+
     private const int DaysPerWeek = 7;
     private const int MonthsPerYear = 12;
 
@@ -52,7 +56,9 @@ internal sealed class SnapshotRetention(SnapshotHistory history, Func<string, Ba
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
         // Without it, the later empty snapshots would count as emptied again.
         var acceptance = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
-        return _kept[volume] =
-            [.. Apply(rules, good).Concat([.. Apply(rules, all), .. undecided, .. acceptance]).Select(one => one.Id)];
+        var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
+        ResticSnapshot[] snapshots =
+            [.. Apply(rules, good), .. Apply(rules, all), .. undecided, .. acceptance, .. recent];
+        return _kept[volume] = [.. snapshots.Select(one => one.Id)];
     }
 }

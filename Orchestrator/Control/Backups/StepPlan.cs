@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
@@ -10,6 +11,12 @@ internal sealed class StepCall(BackupRepository repository, ResticStreamRequest 
 
     public ResticStreamRequest Request { get; } = request;
 
+    /// <summary>
+    /// Set for the dump that saves the data before a restore overwrites it. It may fail, because that data is
+    /// often the reason for the restore.
+    /// </summary>
+    public BackupSettings? UndoSettings { get; init; }
+
     public ResticResult Result { get; set; } = new();
 }
 
@@ -19,10 +26,11 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <summary>For opening a repository and listing its snapshots.</summary>
     public static readonly TimeSpan ListStallLimit = TimeSpan.FromSeconds(45);
 
+    public static readonly TimeSpan StallLimit = TimeSpan.FromMinutes(15);
+
     /// <summary>Bounds a request. The next backup removes more.</summary>
     private const int MaxForgotten = 500;
 
-    private static readonly TimeSpan StallLimit = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan StallLimitWhileStopped = TimeSpan.FromMinutes(2);
 
     private readonly BackupCatalog _catalog = new(state);
@@ -37,11 +45,9 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     /// <summary>The copy that the step reads or fills.</summary>
     /// <exception cref="BackupRunException">the run no longer holds it</exception>
-    public Volume Copy => run.Member is not null ? new MemberRun(state, run).RequireCopy() : state.Volumes
-        .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
-        .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run)
-            && (run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive))
-        ?? throw BackupRunException.Conflict("the volume was replaced meanwhile");
+    public Volume Copy => run.Member is not null
+        ? new MemberRun(state, run).RequireCopy()
+        : HeldCopy(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
 
     private bool HasFailed => Result.Error.Length > 0;
 
@@ -69,14 +75,14 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             (BackupPhase.Saving, SnapshotNames.Stop) => ResticOperation.BackUpStopped,
             (BackupPhase.Saving, SnapshotNames.Live) => ResticOperation.BackUpLive,
             (BackupPhase.Saving, _) => ResticOperation.BackUpStream,
-            (BackupPhase.Restoring, _) => ResticOperation.RestoreFiles,
+            (BackupPhase.Restoring, _) => run.CopiesFiles ? ResticOperation.CopyVolume : ResticOperation.RestoreFiles,
             (BackupPhase.Importing, _) => ResticOperation.RestoreStream,
             _ => throw new UnreachableException(),
         };
         var copy = run.IsCluster ? null : Copy;
         var request = Request(operation, run.IsRestore ? run.Source : run.Volume) with
         {
-            Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!.Id, copy, _members),
+            Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _members),
             Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
             FileName = SnapshotNames.FileOf(run),
             Volume = copy is null || run.Member is not null ? null : VolumeReference.To(copy),
@@ -84,11 +90,45 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         if (operation == ResticOperation.BackUpStopped)
             request = request with { RereadSince = run.PrecopiedAt, StallLimit = StallLimitWhileStopped };
         else if (!run.IsRestore && copy is not null)
-            request = EmptiedData.WithCheck(request, _catalog, run, copy);
+            request = EmptiedData.WithCheck(request, _catalog, run, copy, state.Node(copy.NodeId));
+        else if (operation == ResticOperation.CopyVolume)
+            request = request with { Source = VolumeReference.To(HeldCopy(one => one.IsActive)) };
+        else if (run.IsCluster)
+            request = request with { Tags = [.. request.Tags, .. ImageTags()] };
+        var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? UndoCall(copy!) : null;
+        if (undo is not null)
+            yield return undo;
         var call = new StepCall(run.Settings.Repository, request);
         yield return call;
-        Result = call.Result;
+        Result = undo is null ? call.Result : WithUndo(call.Result, undo.Result);
     }
+
+    private IEnumerable<string> ImageTags() => ImageCatalog.Current(state).Select(SnapshotNames.ImageTag).Distinct();
+
+    /// <returns>null if the volume has no dump command</returns>
+    private StepCall? UndoCall(Volume copy)
+    {
+        if (_catalog.PolicyOf(run.Namespace, run.Volume) is not { Settings: { Command.IsEmpty: false } settings })
+            return null;
+        var request = Request(ResticOperation.BackUpStream, run.Volume) with
+        {
+            Tags = SnapshotNames.UndoTagsOf(state.Cluster!, copy), FileName = SnapshotNames.FileOf(run),
+        };
+        return new StepCall(settings.Repository, request) { UndoSettings = settings };
+    }
+
+    private static ResticResult WithUndo(ResticResult load, ResticResult saved)
+    {
+        if (saved.Error.Length == 0)
+            return load with { Note = $"to undo the restore, restore snapshot {saved.Snapshot[..8]}" };
+        var warning = $"the earlier data could not be saved first ({saved.Error})";
+        return load with { Warning = load.Warning.Length > 0 ? $"{warning}; {load.Warning}" : warning };
+    }
+
+    private Volume HeldCopy(Func<Volume, bool> matches) => state.Volumes
+        .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
+        .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run) && matches(copy))
+        ?? throw BackupRunException.Conflict("the volume was replaced meanwhile");
 
     /// <summary>In turn, because two concurrent initializations would damage a repository.</summary>
     private IEnumerable<StepCall> ListMembers(ResticOperation operation)
@@ -140,12 +180,14 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         var history = new SnapshotHistory(state, run.Namespace, _listings);
         var retention = new SnapshotRetention(history, volume =>
             (Array.Find(_members, member => member.Volume == volume)?.Settings
-                ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings)?.Retention);
+                ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings)?.Retention, run.PhaseStartedAt);
         foreach (var member in _members)
         {
-            var call = new StepCall(member.Settings.Repository, PruneRequest(member, history, retention));
+            var call = new StepCall(member.Settings.Repository, PruneRequest(member, retention));
             yield return call;
             FailOn(call.Result, member);
+            var removed = history.SnapshotsOf(member.Volume).Where(one => call.Request.Forget.Contains(one.Id));
+            Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
             if (history.SnapshotsOf(member.Volume).Any(
                 one => SnapshotNames.IsOf(one, member) && history.LineageOf(member.Volume).IsEmptied(one)))
                 Result = Result with { Warning = EmptiedWarning(member) };
@@ -153,22 +195,20 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     }
 
     private static string EmptiedWarning(BackupRun member) =>
-        $"volume {member.Volume} has no files, so its earlier snapshots are kept. Restore one, or accept the empty "
-        + $"volume with swarmnet volume backup --accept {BackupCatalog.Arguments(member.Namespace, member.Volume)}";
+        $"volume {member.Volume} has no files, so its earlier snapshots are kept. Restore one with --snapshot, or "
+        + "accept the empty volume with swarmnet volume backup --accept "
+        + BackupCatalog.Arguments(member.Namespace, member.Volume);
 
-    private ResticStreamRequest PruneRequest(BackupRun member, SnapshotHistory history, SnapshotRetention retention)
+    private ResticStreamRequest PruneRequest(BackupRun member, SnapshotRetention retention)
     {
         var request =
-            Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!.Id) };
+            Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
         // A node whose clock is behind does not date the new snapshot as the newest.
         var expired = retention.Expired(member.Volume).Where(one => !SnapshotNames.IsOf(one, member));
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxForgotten).Select(one => one.Id)] };
-        // An older agent only runs restic's own retention, which knows neither sets nor lineages.
-        if (history.SnapshotsOf(member.Volume).All(
-            one => SnapshotNames.SetOf(one) is null && history.FlawOf(member.Volume, one) is null))
-            return request with { Retention = member.Settings.Retention };
+        // An older agent only runs restic's own retention, which knows no sets, lineages or minimum age.
         if (expired.Any())
             Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
         return request;

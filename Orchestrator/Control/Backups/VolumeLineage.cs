@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Backups;
 /// </summary>
 internal sealed class VolumeLineage
 {
-    private readonly ClusterId _cluster;
+    private readonly BackupOwners _owners;
     private readonly Volume? _copy;
     private readonly BackupRun[] _succeeded;
     private readonly ImmutableArray<ResticSnapshot> _snapshots;
@@ -20,7 +20,7 @@ internal sealed class VolumeLineage
         StateSnapshot state, BackupCatalog catalog, string space, string volume,
         ImmutableArray<ResticSnapshot> snapshots)
     {
-        (_cluster, _snapshots) = (state.Cluster!.Id, snapshots);
+        (_owners, _snapshots) = (new BackupOwners(state.Cluster!), snapshots);
         _copy = BackupCatalog.ActiveCopies(state, space, volume) is [var copy] ? copy : null;
         _succeeded =
         [
@@ -33,19 +33,21 @@ internal sealed class VolumeLineage
             .. snapshots.Where(one => SnapshotNames.ReplacedLineageOf(one) is not null).Concat(ReplacedWithoutTags())
                 .Select(one => one.Id),
         ];
-        var hadFiles = false;
+        var (hadFiles, hasRelated) = (false, snapshots.Any(IsOwn));
+        // An acceptance in a rehearsal says nothing about this cluster's data.
         foreach (var snapshot in snapshots.Where(one => !IsReplaced(one)))
         {
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
-            else if (SnapshotNames.IsAccepted(snapshot))
+            else if (SnapshotNames.IsAccepted(snapshot) && (IsOwn(snapshot) || !hasRelated))
                 hadFiles = false;
             else if (hadFiles)
                 _emptied.Add(snapshot.Id);
         }
     }
 
-    private ResticSnapshot? LastAccepted => _snapshots.Where(one => !IsReplaced(one)).OrderBy(IsOwn).LastOrDefault();
+    private ResticSnapshot? LastAccepted =>
+        _snapshots.Where(one => !IsReplaced(one)).OrderBy(_owners.RankOf).LastOrDefault();
 
     public bool IsReplaced(ResticSnapshot snapshot) => _replaced.Contains(snapshot.Id);
 
@@ -53,8 +55,8 @@ internal sealed class VolumeLineage
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
     /// <summary>The lineage that a volume has once the snapshot is restored into it.</summary>
-    public string AfterRestoreOf(ResticSnapshot snapshot) =>
-        SnapshotNames.LineageOf(IsReplaced(snapshot) ? snapshot : LastAccepted!);
+    public string AfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageOf(
+        IsReplaced(snapshot) && !SnapshotNames.IsUndo(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
     /// <summary>The lineage of the accepted data. If the copy has another one, the volume was replaced.</summary>
     public string Accepted(Volume copy, BackupRepository repository)
@@ -70,7 +72,7 @@ internal sealed class VolumeLineage
             ?? copy.Lineage;
     }
 
-    private bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.IsOwn(snapshot, _cluster);
+    private bool IsOwn(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
     private bool Continues(Volume copy, ResticSnapshot untagged)
     {

@@ -113,6 +113,33 @@ internal static class ImageCatalog
         ];
     }
 
+    /// <summary>The pushed images in the current specs of services.</summary>
+    public static IEnumerable<(Service Service, string Image)> CurrentUses(StateSnapshot state) =>
+        FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
+            .Select(state.Service).OfType<Service>()
+            .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service, image))
+            .Where(use => PushedReference.IsPushed(use.image));
+
+    /// <inheritdoc cref="CurrentUses"/>
+    public static IEnumerable<string> Current(StateSnapshot state) => CurrentUses(state).Select(use => use.Image);
+
+    /// <summary>A node for each current image that no available node has, if the cluster backup may have it.</summary>
+    public static IEnumerable<(NodeId Node, string Image)> Lost(StateSnapshot state)
+    {
+        if (!state.All(StoredKinds.BackupPolicies).ContainsKey(BackupPolicy.KeyOf("", "")))
+            yield break;
+        var copies = Copies(state).Where(copy => !copy.Node.IsDown).ToLookup(copy => copy.Name.Digest);
+        foreach (var (service, image) in CurrentUses(state).DistinctBy(use => use.Image))
+        {
+            if (!PushedReference.TryParse(image, out var name) || copies[name.Digest].Of(image).Any())
+                continue;
+            var target = state.Nodes.Values.FirstOrDefault(
+                node => node.TakesTasks && SkipReason(node) is null && PlacementFit.Allows(node, service.Spec));
+            if (target is not null)
+                yield return (target.Id, image);
+        }
+    }
+
     /// <summary>The pushed images that tasks wait for.</summary>
     public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
         FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
@@ -129,10 +156,7 @@ internal static class ImageCatalog
     /// <summary>A second copy for each pushed image that services use and that only one node has left.</summary>
     public static IEnumerable<(NodeId Node, string Image)> Spares(StateSnapshot state)
     {
-        var needs = FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
-            .Select(state.Service).OfType<Service>()
-            .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service.Spec, Image: image))
-            .Where(need => PushedReference.IsPushed(need.Image)).ToList();
+        var needs = CurrentUses(state).Select(use => (use.Service.Spec, use.Image)).ToList();
         if (needs.Count == 0 || state.Nodes.Count < 2)
             yield break;
         // A node that is down probably returns with its copy.

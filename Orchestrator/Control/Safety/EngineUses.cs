@@ -1,6 +1,6 @@
+using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
@@ -29,13 +29,9 @@ internal static class EngineUses
     /// <summary>Without the images that another service keeps running, under any name.</summary>
     private static IEnumerable<string> IdleImages(StateSnapshot state)
     {
-        var uses = FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
-            .Select(state.Service).OfType<Service>()
-            .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service, image))
-            .Where(use => PushedReference.IsPushed(use.image));
-        return uses.GroupBy(use => use.image.Split('@')[^1], StringComparer.Ordinal)
-            .Where(same => same.All(use => use.service.Spec.Mode.IsJob || IsIdle(use.service)))
-            .SelectMany(same => same.Where(use => IsIdle(use.service)).Select(use => use.image)).Distinct();
+        return ImageCatalog.CurrentUses(state).GroupBy(use => use.Image.Split('@')[^1], StringComparer.Ordinal)
+            .Where(same => same.All(use => use.Service.Spec.Mode.IsJob || IsIdle(use.Service)))
+            .SelectMany(same => same.Where(use => IsIdle(use.Service)).Select(use => use.Image)).Distinct();
 
         bool IsIdle(Service service) => service.Spec.Mode.IsJob
             ? ServiceOptions.Schedule.Of(service.Spec).Length > 0

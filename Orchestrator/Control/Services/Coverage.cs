@@ -55,9 +55,12 @@ internal static class Coverage
         foreach (var task in excluded.OrderBy(task => task.Status.Serves).ThenBy(task => task.Status.IsPrimary))
         {
             var reason = ReasonAgainstRunning(state, task, spec)!;
+            var hasBudget = AvailabilityGate.HasBudget(state, task);
+            if (hasBudget && isAddingTask)
+                continue;
             if (!PlacementFit.Allows(state.Node(task.OnlyNode!.Value)!, state.SpecOf(task)))
             {
-                if ((hasNode && !isAddingTask) || !AvailabilityGate.HasBudget(state, task))
+                if (hasNode || !hasBudget)
                     plan.TryDismiss(task, StopCause.Constraints, reason);
             }
             else if (mayUpdate && allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))

@@ -1,3 +1,5 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 
@@ -96,9 +98,26 @@ internal static class Scaling
     /// <summary>The slots go with their history: nothing would ever clear that away.</summary>
     private static void Shrink(TaskPlan plan, HashSet<int> slots)
     {
+        if (PrimaryAwaitingHandover(plan, slots) is { } primary)
+            slots.Remove(primary.Slot);
         // All or none, because a gap in the slot numbers would remain if the service grew again meanwhile.
         if (slots.Count > 0)
             plan.TryStop([.. plan.Tasks.Where(one => slots.Contains(one.Slot))], StopCause.ScaleDown, TaskState.Remove);
+    }
+
+    /// <summary>
+    /// A primary hands its role over when it stops. Until then, the other removed members must have ended, so that
+    /// none of them gets the role, and a remaining one must be ready to take it.
+    /// </summary>
+    private static ServiceTask? PrimaryAwaitingHandover(TaskPlan plan, HashSet<int> slots)
+    {
+        var primary = plan.Wanted.FirstOrDefault(task => slots.Contains(task.Slot) && task.Status.IsPrimary
+            && Primaries.Of(plan.State, task.ServiceId)?.Id == task.Id);
+        if (primary is null || plan.State.ReplicasOf(plan.State.Service(primary.ServiceId)!) == 0)
+            return null;
+        var hasSuccessor = plan.Wanted.Any(task =>
+            !slots.Contains(task.Slot) && task.Status.Serves && !NodeFitness.IsLost(plan.State, task));
+        return slots.Count > 1 || IsRemoving(plan) || !hasSuccessor ? primary : null;
     }
 
     /// <summary>

@@ -88,6 +88,7 @@ public static class Formats
 
     internal static int OfCluster(Cluster cluster) => cluster switch
     {
+        { Forks.IsEmpty: false } => Version05,
         { HostAccessIgnoredUntil: not null } => DataSafety,
         { Spec.PrometheusCredentials.Length: > 0 } => Usage,
         { Spec.Strategy: SchedulingStrategy.Usage } => Usage,
@@ -103,7 +104,8 @@ public static class Formats
         { Status.StoredConditions: not null } or { CloneAddress.Length: > 0 } => Version05,
         { Description.Networking.FailingRoutes.IsEmpty: false } => Version05,
         { Description.Networking.SilentPeers.IsEmpty: false } => Version05,
-        { Description.Volumes: { } all } when all.Volumes.Any(one => one.Identity?.Successor is not null) => Version05,
+        { Description.Volumes: { } all } when all.Volumes.Any(
+            one => one.Identity is { Successor: not null } or { Fork: not null }) => Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
         { Description.Networking.ProxyError.Length: > 0 } => Gateway,
@@ -133,6 +135,7 @@ public static class Formats
 
     internal static int OfBackupPolicy(BackupPolicy policy) => policy switch
     {
+        { Checks.IsEmpty: false } => Version05,
         { Stack.Length: > 0 } or { IsAdopted: true } => DataSafety,
         { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => DataSafety,
         _ => Pods,
@@ -140,6 +143,8 @@ public static class Formats
 
     internal static int OfBackupRun(BackupRun run) => run switch
     {
+        { CopiesFiles: true } or { UsesScratchService: true } or { FailedIn: not null } => Version05,
+        { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => Version05,
         { Member: not null } or { LoadsNewCopy: true } => DataSafety,
         { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => DataSafety,
         { Group.Length: > 0 } or { AcceptsData: true } or { IsAlone: true } => DataSafety,

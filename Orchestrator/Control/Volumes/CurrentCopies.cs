@@ -22,15 +22,16 @@ internal static class CurrentCopies
         var unchanged = new ResolvedVolume { Name = name, EngineName = name };
         if (PendingReports.IsAwaited(state.Node(node)))
             return unchanged with { Refusal = PendingReports.TextOf(state.Node(node)!) };
+        var pending = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
         if (Array.Find(rows, copy => copy.IsActive && copy.NodeId == node) is { } own)
-            return unchanged with { EngineName = own.EngineName, Refusal = RefusalFor(state, own) };
+            return unchanged with { EngineName = own.EngineName, Refusal = pending ?? RefusalFor(state, own) };
         // A volume that a user created on this node is not a copy, although it has the same name.
         var hasOldCopy = rows.Any(copy => copy.NodeId == node && copy.EngineName == name);
         if (!hasOldCopy && inventory?.Find(name) is { Id.Length: 0, Identity: null })
             return unchanged;
         // The engine would create an empty volume, although an unreported node may have the data.
         if (rows.Length == 0)
-            return unchanged with { Refusal = new PendingReports(state, default).ReasonToWait(name, false) ?? "" };
+            return unchanged with { Refusal = pending ?? "" };
         var current = Of(state, name);
         if (!hasOldCopy && current is [{ IsPerNode: true }, ..])
             return unchanged;

@@ -4,43 +4,43 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// A dump needs a running database, so the name switches to an empty copy before it has its data. That switch is
+/// A dump needs a running database, so the name switches to a new copy before it has its data. That switch is
 /// provisional: its tasks are isolated, and nodes store no identity for it. Pure.
 /// </summary>
 internal static class DumpLoads
 {
-    /// <param name="target">from <see cref="VolumeSwitch.Begin"/>; its first task creates it in the engine</param>
-    public static void Begin(VolumeDraft draft, Volume target, Volume lost)
+    /// <summary>The earlier copy keeps its generation, so that a failed load does not make it look newer.</summary>
+    /// <param name="target">from <see cref="VolumeSwitch.Begin"/></param>
+    /// <param name="earlier">null if the name has no copy</param>
+    /// <param name="isCreated">false if the first task creates the target in the engine</param>
+    public static void Begin(VolumeDraft draft, Volume target, Volume? earlier, bool isCreated)
     {
         var hold = target.Hold! with { IsLoading = true };
-        var empty = VolumeSwitch.Complete(draft, target, [lost]);
-        draft.Put(empty with { Hold = hold, IsCreated = false, IsLabelled = false });
-        draft.Put(draft.CopiesOf(lost.Name).First(copy => copy.Key == lost.Key) with { Hold = hold });
+        var loading = VolumeSwitch.Complete(draft, target, earlier is null ? [] : [earlier]);
+        draft.Put(loading with { Hold = hold, IsCreated = isCreated, IsLabelled = isCreated });
+        if (earlier is not null)
+            draft.PutKeepingGeneration(
+                earlier with { IsStale = true, Slots = [], Hold = hold, StoredGeneration = earlier.Generation });
     }
 
     /// <summary>Lets clients reach the tasks that wait for no other dump.</summary>
     /// <returns>changes for the transaction that releases the holds</returns>
-    public static IEnumerable<Change> Complete(StateSnapshot state, Volume loaded, DateTimeOffset now)
+    public static IEnumerable<Change> Complete(
+        StateSnapshot state, VolumeDraft draft, Volume loaded, DateTimeOffset now)
     {
-        var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
-        var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
-        // Two loads that end at once must not leave their task to each other.
-        foreach (var other in others)
-            yield return Change.Require(other);
-        var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
-        foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
-            yield return Change.Update(LacksHostPorts(state, task)
-                ? permit.Evict(task, $"volume {loaded.PlainName} is restored")
-                : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
+        if (EarlierCopyOf(draft, loaded) is { } earlier)
+            draft.Put(draft.WithNextGeneration(earlier));
+        draft.Put(draft.WithNextGeneration(loaded));
+        return Admissions(state, loaded, now);
     }
 
-    /// <summary>Returns the name to the lost copy. The tasks stay isolated until they have ended.</summary>
+    /// <summary>Returns the name to the earlier copy, and deletes the new one. Its tasks stay isolated.</summary>
     /// <returns>changes for the same transaction as the draft's</returns>
     public static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
     {
-        draft.Put(loading with { IsStale = true, Slots = [], Hold = null });
-        if (LostCopyOf(draft, loading) is { } lost)
-            draft.Put(lost with { IsStale = false, Slots = loading.Slots, Hold = null });
+        VolumeHolds.Release(draft, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
+        if (EarlierCopyOf(draft, loading) is { } earlier)
+            draft.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Hold = null });
         return Evictions(state, [loading], now);
     }
 
@@ -59,9 +59,9 @@ internal static class DumpLoads
         {
             draft.PutKeepingGeneration(
                 copy with { IsStale = true, IsIncomplete = true, Slots = [], Hold = null, StoredGeneration = 1 });
-            if (LostCopyOf(draft, copy) is { } lost)
+            if (EarlierCopyOf(draft, copy) is { } earlier)
                 draft.PutKeepingGeneration(
-                    lost with { IsStale = false, Slots = copy.Slots, Hold = null, StoredGeneration = 1 });
+                    earlier with { IsStale = false, Slots = copy.Slots, Hold = null, StoredGeneration = 1 });
         }
         return draft.Changes.Concat(Evictions(state, loading, now));
     }
@@ -97,7 +97,21 @@ internal static class DumpLoads
     public static bool IsWritten(Volume copy, ImmutableArray<VolumeMount> mounts) =>
         mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
 
-    private static Volume? LostCopyOf(VolumeDraft draft, Volume loading) =>
+    private static IEnumerable<Change> Admissions(StateSnapshot state, Volume loaded, DateTimeOffset now)
+    {
+        var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
+        var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
+        // Two loads that end at once must not leave their task to each other.
+        foreach (var other in others)
+            yield return Change.Require(other);
+        var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
+        foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
+            yield return Change.Update(LacksHostPorts(state, task)
+                ? permit.Evict(task, $"volume {loaded.PlainName} is restored")
+                : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
+    }
+
+    private static Volume? EarlierCopyOf(VolumeDraft draft, Volume loading) =>
         draft.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Hold.IsLoading: true });
 
     private static IEnumerable<Change> Evictions(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies

@@ -3,8 +3,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// After a cluster restore, a node may have a volume that the state lacks. A new, empty copy would outrank it, so
-/// none is created until every node has reported or is removed. Pure; one instance for each decision.
+/// After a cluster restore, a node may have a copy that the state lacks. Writes to an older or a new, empty copy would
+/// diverge from it, so tasks with volumes wait until every node has reported or is removed.
+/// Pure; one instance for each decision.
 /// </summary>
 internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
@@ -54,16 +55,17 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         .Select(copy => Change.Update(copy with { IsCreated = true }));
 
     /// <param name="failsOver">the task may start without the data of a node that is down</param>
-    /// <returns>null if the name has a current copy, or may get its first one</returns>
+    /// <returns>null if the name's copy is known to be current, or it may get its first one</returns>
     public string? ReasonToWait(string name, bool failsOver)
     {
         var copies = state.Volumes.StartingWith($"{name}/").Select(row => row.Value).ToList();
-        if (copies.Exists(copy => copy.IsActive))
+        if (copies.Exists(copy => copy.IsActive) && !copies.Exists(MayBeOutdated))
             return null;
         if (Unreported is [var node, ..])
         {
             var host = node.Description.Hostname;
-            var reason = $"volume {EngineNames.Plain(name)} may be on node {host}, which has not connected since the "
+            var what = copies.Exists(copy => copy.IsActive) ? "a newer copy of volume" : "volume";
+            var reason = $"{what} {EngineNames.Plain(name)} may be on node {host}, which has not connected since the "
                 + "cluster was restored";
             if (!node.IsDown)
                 return reason;
@@ -72,6 +74,11 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         }
         return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.Plain(name)} is being added" : null;
     }
+
+    /// <summary>Its node may have been down when the copy was replaced, and so cannot know.</summary>
+    private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Forks is [.., var restore]
+        && copy.Generation < restore.At.ToUnixTimeMilliseconds()
+        && state.Node(copy.NodeId) is { IsDown: false } && Unreported.Length > 0;
 
     /// <summary>A user has asked for an empty volume after the restore, when the node was already down.</summary>
     private static bool WasResetWithout(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }

@@ -26,12 +26,23 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         foreach (var found in reported)
         {
             var copy = RowOf(node, found, found.Identity!);
-            if (found.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
+            if (MayBeFromRehearsal(found.Identity!))
+                copy = copy with { IsStale = true, Slots = [] };
+            else if (found.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
                 RecordSuccessor(successor.ToIdentity(copy.Name));
             Record(copy);
         }
         return [.. _draft.Changes, .. _evictions.Values];
     }
+
+    /// <summary>
+    /// Another restore of this cluster wrote the copy, on a host that was not yet one of this cluster's nodes. Its high
+    /// generation proves nothing, so only a user may make it current.
+    /// </summary>
+    private bool MayBeFromRehearsal(VolumeIdentity identity) => identity.Fork is { } fork
+        && !state.Cluster!.Forks.Any(known => known.Id == fork)
+        && !node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
+            .Any(member => member?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= identity.Generation);
 
     private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } space
         || state.All(StoredKinds.Namespaces).ContainsKey(space);

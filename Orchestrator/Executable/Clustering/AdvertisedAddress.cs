@@ -3,6 +3,7 @@ using System.Net.NetworkInformation;
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
+using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Executable.Clustering;
 

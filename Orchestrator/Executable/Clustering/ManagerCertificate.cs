@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Raft;

@@ -118,9 +118,10 @@ internal sealed class LeaderLoops
         loops.Start("canaries", new CanaryLoop(
             _store, _proposer, streams, _context.Time, _context.Logging.For("Leader.Traffic.CanaryLoop")).RunAsync);
         var self = new NodeId(_node.Status.Membership.Find(_node.Status.Self)?.Node ?? "");
-        loops.Start("backups", new BackupLoop(
-            new BackupContext(_store, _proposer, streams, _context.Time, _context.Ids, self),
-            _context.Logging.For("Leader.Backups.BackupLoop")).RunAsync);
+        var backups = new BackupContext(_store, _proposer, streams, _context.Time, _context.Ids, self);
+        loops.Start("backups", new BackupLoop(backups, _context.Logging.For("Leader.Backups.BackupLoop")).RunAsync);
+        loops.Start("repository checks", new RepositoryCheckLoop(
+            backups, _context.Logging.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
         loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, _context.Time).RunAsync);
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
@@ -134,7 +135,10 @@ internal sealed class LeaderLoops
             Logger = _context.Logging.For("Leader.Volumes.VolumeMoveLoop"),
         }.RunAsync);
         loops.Start("images", new ImageLoop(
-            _store, _fenced, streams, _context.Time, _context.Logging.For("Leader.Images.ImageLoop")).RunAsync);
+            _store, _fenced, streams, _context.Time, _context.Logging.For("Leader.Images.ImageLoop"))
+        {
+            Self = self,
+        }.RunAsync);
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -5,6 +5,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Recovery;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api;
 using Orchestrator.Raft;
@@ -47,6 +48,15 @@ internal sealed class ClusterRestore
             var image = RecordSerializer.Deserialize<BackupImage>(content);
             var state = image.Restore();
             var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
+            if (state.Level < Transaction.CurrentFormat)
+            {
+                // The first transaction has the current format, so the leader would not migrate the state.
+                var migration = FormatMigration.To(
+                    Transaction.CurrentFormat, state, new NetworkId(context.Ids.Next()), context.Now);
+                state = StateStore.After(state, migration, out var refusal)
+                    ?? throw new InvalidDataException($"its migration was refused: {refusal}");
+                image = BackupImage.Of(state, image.TakenAt);
+            }
             return new ClusterRestore(image, state, IdentityFor(cluster, context));
         }
         catch (BackupException exception)
@@ -89,7 +99,8 @@ internal sealed class ClusterRestore
             Status = new NodeStatus { Since = context.Now },
             ManagerAddress = managerAddress,
         });
-        return first with { Changes = [.. first.Changes, .. BackupScheduler.AfterRestore(_state, context.Now)] };
+        var backups = BackupScheduler.AfterRestore(_state, context.Now, context.Ids.Next());
+        return first with { Changes = [.. first.Changes, .. backups] };
     }
 
     public RestoredCluster Outcome() => new(
@@ -97,6 +108,7 @@ internal sealed class ClusterRestore
         SoleManager.FormerManagers(_state, Identity.NodeId).Count())
     {
         AutoLock = UnlockKey.Length > 0,
+        ForkedAt = _state.Cluster!.Forks.LastOrDefault()?.At,
     };
 
     private static NodeIdentity IdentityFor(Cluster cluster, HostContext context)

@@ -153,4 +153,7 @@ public sealed record RestoreCommand
 public sealed record RestoredCluster(NodeId NodeId, DateTimeOffset TakenAt, int Services, int FormerManagers)
 {
     public bool AutoLock { get; init; }
+
+    /// <summary>When the cluster that wrote the backup was itself restored; null if it never was.</summary>
+    public DateTimeOffset? ForkedAt { get; init; }
 }

@@ -14,7 +14,7 @@ internal static class GroupEndpoints
     private const int MaxBodyBytes = 4 * 1024;
 
     /// <summary>Tells this daemon from one on a clone of its host, which has the same certificate.</summary>
-    public static string ProcessToken { get; } = Guid.NewGuid().ToString();
+    public static string ProcessToken { get; } = IdSource.Secure.Next();
 
     /// <param name="routes">of the cluster's port only</param>
     /// <param name="admission">null while this host takes no part in the managers' group</param>

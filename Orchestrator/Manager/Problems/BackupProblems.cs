@@ -3,14 +3,68 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Backups that have failed, are overdue or had a warning. Pure.</summary>
+/// <summary>Failed, overdue and doubtful backups, failed restores, and damaged repositories. Pure.</summary>
 internal static class BackupProblems
 {
     public const string Check = "backups";
 
+    /// <summary>How long a failed restore that has changed nothing remains a problem.</summary>
+    private static readonly TimeSpan RestoreMemory = TimeSpan.FromDays(1);
+
     public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now)
     {
         var catalog = new BackupCatalog(state);
+        var others = catalog.Runs.Select(runs => OfRestore([.. runs], now))
+            .Concat(RepositoryChecks.All(state).Select(OfRepository));
+        return OfPolicies(catalog, now).Concat(others.OfType<Problem>());
+    }
+
+    /// <param name="runs">of one volume, oldest first</param>
+    private static Problem? OfRestore(BackupRun[] runs, DateTimeOffset now)
+    {
+        // One that fails in its preparation was only refused.
+        var unresolved = runs.Reverse()
+            .TakeWhile(run => run.Phase != BackupPhase.Succeeded || !(run.IsRestore || run.AcceptsData))
+            .Where(run => run is { IsFirst: true, FailedIn: > BackupPhase.Preparing }).ToList();
+        var partial = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsNewCopy: false });
+        var failed = partial ?? unresolved.Find(
+            run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreMemory);
+        if (failed is null)
+            return null;
+        var arguments = BackupCatalog.Arguments(failed.Namespace, failed.Volume);
+        var choice = failed.Source == failed.Volume
+            ? $"--snapshot {failed.Snapshot[..8]}"
+            : $"--from {ShellWords.Quote(failed.Source)}";
+        var finding = new Finding(Severity.Warn, Check,
+            $"the restore of {BackupCatalog.Describe(failed.Namespace, failed.Volume)} failed: {failed.Error}",
+            partial is null ? "the backup may be unusable" : "the volume may have only a part of the dump",
+            $"fix the cause, and run swarmnet volume restore {choice} {arguments}");
+        var subject = $"restore/{Namespaces.Qualify(failed.Namespace, failed.Volume)}";
+        return new Problem(ProblemKind.Backup, subject, finding)
+        {
+            Namespace = failed.Namespace, MayBeTransient = false, IsCritical = partial is not null,
+        };
+    }
+
+    private static Problem? OfRepository(UsedRepository repository)
+    {
+        if (repository.Last is not { Error: { Length: > 0 } error })
+            return null;
+        var (policy, volume) = (repository.Policy, repository.Backups[0].Volume);
+        var finding = new Finding(Severity.Warn, Check,
+            $"the check of the backup repository {policy.Settings.Repository.Location} failed: {error}",
+            "some of its snapshots may not be restorable",
+            "run restic check --read-data on it and follow its advice, or give the policies a new repository; then "
+            + $"run swarmnet volume backup {BackupCatalog.Arguments(policy.Namespace, volume)}");
+        var subject = $"repository/{StableHash.Of($"{policy.Namespace} {repository.Target}"):x16}";
+        return new Problem(ProblemKind.Backup, subject, finding)
+        {
+            Namespace = policy.IsCluster ? null : policy.Namespace, MayBeTransient = false, IsCritical = true,
+        };
+    }
+
+    private static IEnumerable<Problem> OfPolicies(BackupCatalog catalog, DateTimeOffset now)
+    {
         foreach (var policy in catalog.Policies)
             foreach (var status in catalog.StatusOf(policy, now))
             {

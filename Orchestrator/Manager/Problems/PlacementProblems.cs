@@ -1,11 +1,8 @@
-using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 

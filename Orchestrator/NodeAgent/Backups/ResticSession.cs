@@ -57,12 +57,13 @@ internal sealed class ResticSession(
         {
             // A check has no limit of its own.
             var stallLimit = request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.Lease;
-            var process = new ResticProcess(ResticProgram.Find(searchPath), request.Access, home, stallLimit, time);
+            var program = ResticProgram.Find(searchPath);
+            var process = new ResticProcess(program, request.Access, home, stallLimit, time);
             var repository = new ResticRepository(process, request, time);
             _meter = process.Meter;
             try
             {
-                return await ExecuteAsync(repository, ct);
+                return await ExecuteAsync(repository, program, ct);
             }
             catch (ResticException e) when (e.IsLocked)
             {
@@ -73,11 +74,25 @@ internal sealed class ResticSession(
         catch (Exception e) when (e is ResticException or RuntimeException or IOException
             or UnauthorizedAccessException)
         {
-            return new ResticResult { Error = e.Message, IsEmptied = e is ResticException { IsEmptied: true } };
+            return new ResticResult
+            {
+                Error = e.Message + (e is ResticException ? AddressHint() : ""),
+                IsEmptied = e is ResticException { IsEmptied: true },
+            };
         }
     }
 
-    private async Task<ResticResult> ExecuteAsync(ResticRepository repository, CancellationToken ct) =>
+    /// <summary>For a bucket in the host name, restic reports a wrong password or a missing key.</summary>
+    private string AddressHint() => request.Operation is ResticOperation.Prepare or ResticOperation.List
+        && request.Access.Location.StartsWith("s3:", StringComparison.Ordinal)
+        && Uri.TryCreate(request.Access.Location[3..], UriKind.Absolute, out var url)
+        && url.HostNameType == UriHostNameType.Dns && url.Host.Split('.') is [not "s3", _, _, ..] labels
+            ? $". If {labels[0]} in the host name is the bucket, use the path-style address "
+                + $"s3:{url.Scheme}://{url.Authority[(labels[0].Length + 1)..]}/{labels[0]}{url.AbsolutePath}"
+            : "";
+
+    private async Task<ResticResult> ExecuteAsync(
+        ResticRepository repository, ResticProgram program, CancellationToken ct) =>
         request.Operation switch
         {
             ResticOperation.Check => await repository.CheckVersionAsync(ct),
@@ -90,10 +105,23 @@ internal sealed class ResticSession(
             ResticOperation.RestoreFiles =>
                 await repository.RestoreAsync(await Volumes.CreateVolumeAsync(request.Volume!, ct), ct),
             ResticOperation.RestoreStream => await repository.RestoreAsync(SendOutputAsync, ct),
+            ResticOperation.CopyVolume => await CopyVolumeAsync(program, ct),
+            ResticOperation.Verify => await repository.VerifyAsync(ct),
             _ => throw new ResticException("this version of swarmnet does not support the operation: upgrade the node"),
         };
 
     private IVolumeRuntime Volumes => volumes ?? throw new ResticException("this node's runtime has no volumes");
+
+    private async Task<ResticResult> CopyVolumeAsync(ResticProgram program, CancellationToken ct)
+    {
+        if (await Volumes.FindVolumeUserAsync(request.Source!, ct) is { } user)
+            throw new ResticException($"container {user} is using the volume: stop it");
+        var source = await Volumes.LocateVolumeAsync(request.Source!, ct)
+            ?? throw new ResticException("the volume is missing: repeat the restore");
+        var target = await Volumes.CreateVolumeAsync(request.Volume!, ct);
+        await VolumeCopier.CopyAsync(source, target, program.SetPriv, time, ct);
+        return new ResticResult();
+    }
 
     private async Task<string> LocateAsync(CancellationToken ct)
     {
@@ -119,8 +147,13 @@ internal sealed class ResticSession(
             return;
         try
         {
-            if (await volumes.LocateVolumeAsync(request.Volume!, ct) is not { } directory
-                || !await Task.Run(() => VolumeFiles.WasRecreated(directory, since, ct), ct).WaitAsync(ct))
+            var limit = request is { Operation: not ResticOperation.BackUpStream, MinDumpBytes: > 0 }
+                ? request.MinDumpBytes
+                : long.MaxValue;
+            if (await volumes.LocateVolumeAsync(request.Volume!, ct) is not { } directory)
+                return;
+            var check = Task.Run(() => VolumeFiles.WasRecreated(directory, since, limit, request.MinFileBytes, ct), ct);
+            if (!await check.WaitAsync(ct))
                 return;
         }
         catch (Exception e) when (e is RuntimeException or IOException or UnauthorizedAccessException)

@@ -10,6 +10,7 @@ namespace Orchestrator.NodeAgent.Runtime;
 internal static class VolumeIdentityFile
 {
     private const string Name = "swarmnet-identity";
+    private const string ForkPrefix = "fork=";
 
     /// <summary>Identities fill an inventory up to this size, which leaves room in the node's description.</summary>
     private const int MaxInventoryBytes = 160 * 1024;
@@ -53,11 +54,12 @@ internal static class VolumeIdentityFile
     private static string? PathOf(string? data) =>
         Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
 
-    /// <summary>The successor follows in the same format. Older versions ignore it.</summary>
+    /// <summary>The successor follows in the same format, and then the fork. Older versions ignore both.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,
-        identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "");
+        identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "")
+        + (identity.Fork is { } fork ? ForkPrefix + fork : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
     {
@@ -72,12 +74,14 @@ internal static class VolumeIdentityFile
                 [var name, var id, var origin, var number, var state, var kind, var slots, var signature, var rest]
             || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var generation))
             return null;
+        var last = rest.Split('\n')[^1];
         return new VolumeIdentity
         {
             Name = name, Id = id, Origin = origin, Generation = generation, IsStale = state != "current",
             IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             IsIncomplete = state == "incomplete", Signature = signature,
             Successor = Parse(rest) is { } successor ? VolumeSuccessor.Of(successor) : null,
+            Fork = last.StartsWith(ForkPrefix, StringComparison.Ordinal) ? last[ForkPrefix.Length..] : null,
         };
     }
 }

@@ -271,8 +271,8 @@ public static class TaskStepper
     }
 
     /// <summary>
-    /// A running task receives connections, so it should listen first. Except in a trial, the wait is limited, and a
-    /// health check or readiness probe replaces it.
+    /// A running task receives connections, so it should listen first. Except in a trial or before a dump, the wait
+    /// is limited, and a health check or readiness probe replaces it.
     /// </summary>
     /// <returns>null when there is nothing to wait for</returns>
     private static Step.Probe? QuestionTo(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
@@ -280,8 +280,11 @@ public static class TaskStepper
         var running = seen.Container;
         var age = now - StartOf(task, running);
         if (seen.Answers || running.Pid == 0 || running.Health == ContainerHealth.Starting
-            || !task.IsStarting || age < TimeSpan.Zero
-            || !LocalPorts.IsForItself(task.Assignment) || (HasReadyProbe(task) && !task.IsReady))
+            || !task.IsStarting || age < TimeSpan.Zero || (HasReadyProbe(task) && !task.IsReady))
+            return null;
+        if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
+            return new Step.Probe(running, running.Exposed, now) { OneIsEnough = true };
+        if (!LocalPorts.IsForItself(task.Assignment))
             return null;
         if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenLimit)
         {

@@ -31,9 +31,16 @@ internal static class BackupReport
             new("Started", "STARTED", one => Ages.Ago(one.CreatedAt, run.Now)),
             new("State", "STATE", one => one.Phase),
             new("Snapshot", "SNAPSHOT", one => Short(one.Snapshot)),
-            new("Message", "MESSAGE", one => one.Error ?? one.Waiting ?? one.Warning ?? ""),
+            new("Message", "MESSAGE", MessageOf),
         ];
         new ListView<BackupRunDto>(columns, Shown).Write(run.Out, runs, format: null);
+    }
+
+    private static string MessageOf(BackupRunDto run)
+    {
+        var removed = run.Removed is { } all ? $"deleted {string.Join(", ", all.Select(one => one.Id))}" : null;
+        string?[] parts = [run.Error ?? run.Waiting ?? run.Warning, run.Note, removed];
+        return string.Join("; ", parts.OfType<string>());
     }
 
     private static string Quoted(IEnumerable<string> words) => string.Join(' ', words.Select(ShellWords.Quote));

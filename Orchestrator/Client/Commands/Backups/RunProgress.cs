@@ -80,6 +80,8 @@ internal static class RunProgress
     {
         if (ended.Warning is { } warning)
             run.Error.WriteLine($"Warning: {warning}.");
+        if (ended.Note is { } note)
+            run.Error.WriteLine($"{NameOf(ended)}: {note}");
         if (ended.Phase == BackupRunDto.Failed)
         {
             new CliException(ExitCode.Failed, $"the {ended.Operation} of {NameOf(ended)} failed: {ended.Error}")
@@ -95,6 +97,9 @@ internal static class RunProgress
             run.Error.WriteLine($"{NameOf(ended)}: the command ran in the task of {member}");
         if (ended.Together is { Count: > 0 } others)
             run.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
+        foreach (var removed in ended.Removed ?? [])
+            run.Error.WriteLine(FormattableString.Invariant(
+                $"{NameOf(ended)}: the retention deleted snapshot {removed.Id} of {removed.Time.UtcDateTime:u}"));
         run.Out.WriteLine(BackupReport.Short(ended.Snapshot));
         return true;
     }
@@ -109,8 +114,8 @@ internal static class RunProgress
         "stopping" => "stopping the tasks",
         "saving" => "saving the snapshot",
         "pruning" => "removing old snapshots",
-        "restoring" => "downloading into a new copy",
-        "starting" => "starting the task on an empty copy, without traffic",
+        "restoring" => "filling a new copy",
+        "starting" => "starting the task on the new copy, without traffic",
         "importing" => "running the restore command",
         var other => other,
     };

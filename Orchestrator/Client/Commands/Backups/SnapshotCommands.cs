@@ -37,7 +37,7 @@ internal static class SnapshotCommands
         [
             "swarmnet volume restore shop_data",
             "swarmnet volume restore --snapshot 4f2a9c1e --node node3 shop_data",
-            "swarmnet volume restore --command 'pg_restore -U postgres -d shop --clean --if-exists -1' shop_data",
+            "swarmnet volume restore --from shop_data shop_data-check",
         ],
         Usage = "VOLUME",
         MinArguments = 1,
@@ -46,10 +46,10 @@ internal static class SnapshotCommands
         Flags =
         [
             .. RepositoryFlags.Create(),
-            Flag.Text("--snapshot", "Snapshot to restore (default: the newest good one)", "id"),
+            Flag.Text("--snapshot", "Snapshot to restore (default: the newest, unless that is in doubt)", "id"),
             Flag.Text("--node", "Node for the restored copy (default: the volume's node, if it is ready)", "node"),
             Flag.Text("--from", "Restore a snapshot of this volume, without the volumes saved with it", "volume"),
-            Flag.Text("--command", "Command in the running task that reads a dump from standard input", "command"),
+            Flag.Text("--command", "Command in the volume's task that reads a dump from standard input", "command"),
             Flag.Switch("--detach", "Start the restore without waiting for it", "-d"),
         ],
     };
@@ -78,6 +78,7 @@ internal static class SnapshotCommands
 
     private static string NoteOf(VolumeSnapshotDto snapshot) => snapshot switch
     {
+        { BeforeRestore: true } => "taken before a restore",
         { Replaced: true } => "volume was replaced or emptied",
         { Together: { } others } => $"with {string.Join(", ", others)}",
         _ => "",

@@ -66,6 +66,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     private async Task CreateAsync(ServiceMove move, string? credentials, CancellationToken ct)
     {
         import.Log($"Creating service {move.Old.Name}");
+        await BindPathsAsync(move, ct);
         await import.Old.RequireClaimsAsync([move.Old], ct);
         var id = await ServiceUpdateCalls.CreateAsync(Run, ManagerCheck.WithIds(move.Spec, cluster), credentials, ct);
         if (await import.Old.IsClaimedAsync(move.Old, CancellationToken.None))
@@ -73,6 +74,26 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         import.Log($"Removing service {move.Old.Name} from swarmnet");
         await Run.Api.RemoveServiceAsync(id, CancellationToken.None);
         throw CutoverClaim.Lost(move.Old);
+    }
+
+    /// <summary>The next deployment removes the constraint for the data's node, but keeps a binding.</summary>
+    private async Task BindPathsAsync(ServiceMove move, CancellationToken ct)
+    {
+        var paths = TaskStorage.Of(move.Old, cluster).Where(storage => storage.Kind == StorageKind.HostPath)
+            .Select(storage => storage.Mount.VolumeOptions?.DriverConfig?.Options?.GetValueOrDefault("device")
+                ?? storage.Mount.Source)
+            .OfType<string>().Where(path => path.StartsWith('/')).Distinct().ToDictionary(path => path, _ => "");
+        if (paths.Count == 0 || move.DataHosts is not [var host])
+            return;
+        try
+        {
+            await Run.Api.BindPathsAsync(
+                new() { Services = [ManagerCheck.WithIds(move.Spec, cluster)], Paths = paths, Hostname = host }, ct);
+        }
+        catch (CliException e)
+        {
+            import.Log($"Warning: keep the constraint for node {host} in the file of {move.Old.Name}: {e.Message}");
+        }
     }
 
     /// <summary>Also makes the previous spec a stopped one, so that <c>docker service rollback</c> starts nothing.

@@ -64,6 +64,10 @@ internal static class ClusterRestoreCommand
         error.WriteLine($"This host (node {done.NodeId}) is now the only manager. Restored the cluster state of "
             + $"{done.TakenAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)} UTC, with "
             + $"{done.Services} service{(done.Services == 1 ? "" : "s")}.");
+        if (done.ForkedAt is { } forkedAt)
+            error.WriteLine(FormattableString.Invariant(
+                $"Warning: this backup is from a cluster that was itself restored at {forkedAt.UtcDateTime:u}. ")
+                + "If that was a rehearsal, run swarmnet leave --force, and restore a backup of the original.");
         error.WriteLine("Workers that know this host's address reconnect; the others must leave and join again.");
         if (done.FormerManagers > 0)
             error.WriteLine($"{done.FormerManagers} former manager{(done.FormerManagers == 1 ? " is a worker" :

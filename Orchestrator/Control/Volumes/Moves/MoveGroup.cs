@@ -75,6 +75,9 @@ internal sealed class MoveGroup
         {
             if (_view.IsMissing(copy) || !copy.IsCreated)
                 return $"volume {copy.PlainName} does not exist on node {copy.Hostname}";
+            // The move would make the copy the newest one.
+            if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
+                return pending;
             if (_state.Standalones.Values.FirstOrDefault(
                 one => one.NodeId == copy.NodeId && one.Volumes.Contains(copy.EngineName)) is { } container)
                 return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "

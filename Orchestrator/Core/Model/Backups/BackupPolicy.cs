@@ -43,6 +43,9 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
     /// <summary>It existed before the stack declared it, so a rollback does not remove it.</summary>
     [Key(11)] public bool IsAdopted { get; init; }
 
+    /// <summary>Of the repositories whose newest backup was this policy's at the time.</summary>
+    [Key(12)] public ImmutableArray<RepositoryCheck> Checks { get; init; } = [];
+
     public bool IsCluster => Volume.Length == 0;
 
     public string Key => KeyOf(Namespace, Volume);
@@ -128,7 +131,9 @@ public sealed record BackupRetention
 
     [Key(4)] public int Monthly { get; init; }
 
-    public bool KeepsAll => Last + Hourly + Daily + Weekly + Monthly == 0;
+    public bool HasPeriods => Hourly + Daily + Weekly + Monthly > 0;
+
+    public bool KeepsAll => Last == 0 && !HasPeriods;
 }
 
 public enum BackupConsistency

@@ -42,7 +42,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Files modified since then, by the node's clock, are read even if they equal the parent's.</summary>
     [Key(8)] public DateTimeOffset? RereadSince { get; init; }
 
-    /// <summary>Replaces <see cref="Forget"/> if the manager or the agent is older than 0.4.</summary>
+    /// <summary>Replaces <see cref="Forget"/> if the manager is older than 0.4.</summary>
     [Key(9)] public BackupRetention Retention { get; init; } = new();
 
     /// <summary>restic is stopped when it makes no progress for this long.</summary>
@@ -54,8 +54,20 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The volume was emptied if all its files were created after this time. Null for no check.</summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
-    /// <summary>The database was emptied if its dump is smaller. The leader checks it, also for older agents.</summary>
+    /// <summary>
+    /// The database was emptied if its dump is smaller, which the leader checks. For files, it is a further condition
+    /// of <see cref="HadDataAt"/> unless it is 0.
+    /// </summary>
     [Key(13)] public long MinDumpBytes { get; init; }
+
+    /// <summary>The copy whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>
+    [Key(14)] public VolumeReference? Source { get; init; }
+
+    /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
+    [Key(15)] public string Subset { get; init; } = "";
+
+    /// <summary>With <see cref="HadDataAt"/>: even a single new file is emptied data, if it is smaller.</summary>
+    [Key(16)] public long MinFileBytes { get; init; }
 }
 
 public enum ResticOperation
@@ -79,6 +91,12 @@ public enum ResticOperation
     Prune = 7,
     RestoreFiles = 8,
     RestoreStream = 9,
+
+    /// <summary>Fills a new volume with the files of a stopped one on the same node.</summary>
+    CopyVolume = 10,
+
+    /// <summary>Checks the repository's structure, and reads a part of its data.</summary>
+    Verify = 11,
 }
 
 /// <summary>A repository with the values of its secrets.</summary>
@@ -143,7 +161,7 @@ public sealed record ResticResult
 
     [Key(4)] public long Bytes { get; init; }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>Oldest first. Of the step that prunes: those that it has deleted.</summary>
     [Key(5)] public ImmutableArray<ResticSnapshot> Snapshots { get; init; } = [];
 
     /// <summary>Of a precopy: the value for <see cref="ResticStreamRequest.RereadSince"/>.</summary>
@@ -156,11 +174,17 @@ public sealed record ResticResult
 
     /// <summary>The error is that the data was emptied in place. No snapshot was saved.</summary>
     [Key(9)] public bool IsEmptied { get; init; }
+
+    /// <summary>Information for the user that is no problem, such as a dump command's standard error.</summary>
+    [Key(10)] public string Note { get; init; } = "";
 }
 
 [MessagePackObject]
 public sealed record ResticSnapshot
 {
+    /// <summary>A listing omits further tags. Enough for the names of the volumes that are saved in one stop.</summary>
+    public const int MaxTags = 128;
+
     /// <summary>Every snapshot of swarmnet has it.</summary>
     public const string Tag = "swarmnet";
 

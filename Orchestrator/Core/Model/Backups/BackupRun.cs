@@ -86,8 +86,26 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>Null unless <see cref="Volume"/> is a slot template.</summary>
     [Key(27)] public BackupMember? Member { get; init; }
 
-    /// <summary>The volume is lost, so the dump is loaded into a new copy instead of the running task.</summary>
+    /// <summary>The dump is loaded into a new copy instead of the running task.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }
+
+    /// <summary>The new copy starts with the files of the current one, so data outside the dump stays.</summary>
+    [Key(29)] public bool CopiesFiles { get; init; }
+
+    /// <summary>No service mounts the volume, so a temporary one loads the dump.</summary>
+    [Key(30)] public bool UsesScratchService { get; init; }
+
+    /// <summary>The snapshots that the retention has deleted, with their short ids and without tags.</summary>
+    [Key(31)] public ImmutableArray<ResticSnapshot> Removed { get; init; } = [];
+
+    /// <inheritdoc cref="ResticResult.Note"/>
+    [Key(32)] public string Note { get; init; } = "";
+
+    /// <summary>The phase in which a restore has failed.</summary>
+    [Key(33)] public BackupPhase? FailedIn { get; init; }
+
+    /// <summary>A user has caused the <see cref="Error"/>.</summary>
+    [Key(34)] public bool IsCancelled { get; init; }
 
     /// <summary>It prepares and prunes for its whole group.</summary>
     public bool IsFirst => Group.Length == 0 || Group == Id;
@@ -134,6 +152,6 @@ public enum BackupPhase
     Succeeded = 8,
     Failed = 9,
 
-    /// <summary>Waits for an isolated task on the new, empty copy, before <see cref="Importing"/>.</summary>
+    /// <summary>Waits for an isolated task on the new copy, before <see cref="Importing"/>.</summary>
     Starting = 10,
 }

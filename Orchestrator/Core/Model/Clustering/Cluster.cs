@@ -46,6 +46,9 @@ public sealed record Cluster : IStoreObject
     /// </summary>
     [Key(12)] public DateTimeOffset? HostAccessIgnoredUntil { get; init; }
 
+    /// <summary>The restores from a cluster backup that led to this cluster, oldest first.</summary>
+    [Key(13)] public ImmutableArray<ClusterFork> Forks { get; init; } = [];
+
     public string Key => Id.Value;
 
     public string? UniqueName => DefaultName;

@@ -205,6 +205,9 @@ public enum AgentAbilities
 
     /// <summary>It runs role probes, and resolves and routes <c>primary.SERVICE</c>.</summary>
     RoleProbes = 33554432,
+
+    /// <summary>It checks repositories, copies a volume for a dump, and lets a database listen before a load.</summary>
+    SafeRestores = 67108864,
 }
 
 public enum NodeState

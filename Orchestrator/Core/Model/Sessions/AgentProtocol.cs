@@ -213,6 +213,12 @@ public sealed record Assignment
     /// <summary>The leader responds to requests for images that the node cannot pull. An older one does not.</summary>
     [Key(28)] public bool OffersPeerImages { get; init; }
 
+    /// <summary>
+    /// A dump is to be loaded, so the task runs only once it listens on a port of its image. Database images
+    /// initialize with a temporary server that passes health checks, but listens only locally.
+    /// </summary>
+    [Key(29)] public bool MustListen { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

@@ -37,6 +37,9 @@ public sealed record VolumeIdentity
     /// <summary>For a stale copy: the copy that replaced it. <see cref="Signature"/> does not cover it.</summary>
     [Key(9)] public VolumeSuccessor? Successor { get; init; }
 
+    /// <summary>The restored cluster that issued it; null for the original. Not signed.</summary>
+    [Key(10)] public string? Fork { get; init; }
+
     public static VolumeIdentity Of(Volume copy) => new()
     {
         Id = copy.Id, Name = copy.Name, Origin = copy.Origin, Generation = copy.Generation, IsStale = copy.IsStale,

@@ -12,8 +12,9 @@ public static class WritableMounts
     public static IEnumerable<Mount> Of(TaskTemplate template) =>
         template.Pod is null ? Of(template.Container) : template.AllContainers().SelectMany(Of);
 
-    /// <summary>Whether a task must not run beside its predecessor.</summary>
+    /// <summary>Whether a task must not run beside its predecessor. A database never does.</summary>
     /// <param name="order">as the service asked for it; null when it did not</param>
     public static bool NeedSingleWriter(TaskTemplate template, UpdateOrder? order) =>
-        order != UpdateOrder.StartFirst && template.HasMounts() && Of(template).Any();
+        template.HasMounts() && (order != UpdateOrder.StartFirst || DatabaseImages.IsDatabase(template.Container))
+        && Of(template).Any();
 }

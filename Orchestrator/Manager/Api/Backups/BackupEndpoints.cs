@@ -181,8 +181,9 @@ internal sealed class BackupEndpoints(ApiContext context)
             var result = await new ResticExchange(manager.Streams, manager.Time)
                 .TryAsync(node.Id, request, http.RequestAborted);
             var lineage = new VolumeLineage(state, new BackupCatalog(state), space, name, result.Snapshots);
+            var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
-                ? [.. result.Snapshots.Select(one => BackupMapper.Write(one, state.Cluster!.Id, lineage))]
+                ? [.. result.Snapshots.Select(one => BackupMapper.Write(one, owners, lineage))]
                 : throw ApiException.Conflict(
                     $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);

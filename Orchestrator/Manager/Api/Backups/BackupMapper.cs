@@ -83,14 +83,17 @@ internal static class BackupMapper
         Waiting = Wire.OrNull(run.Waiting),
         Error = Wire.OrNull(run.Error),
         Warning = Wire.OrNull(run.Warning),
+        Note = Wire.OrNull(run.Note),
+        Removed = Wire.ListOrNull(run.Removed, one => new RemovedSnapshotDto { Id = one.Id, Time = one.Time }),
         CreatedAt = run.Meta.CreatedAt,
         UpdatedAt = run.Meta.UpdatedAt,
     };
 
-    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, ClusterId cluster, VolumeLineage lineage) => new()
+    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, BackupOwners owners, VolumeLineage lineage) => new()
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
-        OtherCluster = SnapshotNames.OtherClusterOf(snapshot, cluster),
+        OtherCluster = owners.IsOwn(snapshot) ? null : SnapshotNames.OwnerOf(snapshot),
+        BeforeRestore = SnapshotNames.IsUndo(snapshot) ? true : null,
         Replaced = lineage.IsReplaced(snapshot) || lineage.IsEmptied(snapshot),
         Together = SnapshotNames.SetOf(snapshot) is null ? null : [.. SnapshotNames.PartnersOf(snapshot)],
     };

@@ -78,6 +78,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
             ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now,
             Overdue = old?.Overdue ?? [],
+            Checks = old?.Checks ?? [],
             Passphrase = name.Length > 0 ? "" : Passphrases.ForNew(dto.Passphrase ?? old?.Passphrase),
         };
         return
@@ -118,7 +119,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     {
         var open = Runs.Where(run => !run.IsOver).ToArray();
         return open.Length > 0
-            ? open.Where(run => run.Error.Length == 0).Select(run => Change.Update(run with { Error = "cancelled" }))
+            ? open.Where(run => run.Error.Length == 0).Select(
+                run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Level >= Formats.Version05 }))
             : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
     }
 

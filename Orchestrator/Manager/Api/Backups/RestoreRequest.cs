@@ -1,5 +1,6 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
+using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
@@ -39,7 +40,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         var (writes, command) = (new BackupWrites(manager, state, owner), BackupRequests.Command(dto.Command));
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
-        var now = manager.Time.GetUtcNow();
+        var (now, model) = (manager.Time.GetUtcNow(), ScratchModel(source));
         var run = new BackupRun
         {
             Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), PhaseStartedAt = now, Namespace = manager.Namespace,
@@ -51,7 +52,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                     : writes.Admit(BackupRequests.Repository(dto.Repository)),
                 Command = command,
                 CommandAccess = command.IsEmpty ? []
-                    : CommandAuthorization.Authorize(manager, state, name),
+                    : CommandAuthorization.Authorize(manager, state, model is null ? name : source),
                 MaxDowntime = BackupSettings.DefaultDowntime,
             },
         };
@@ -60,6 +61,10 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             run = run with { IsAlone = dto.From is not null, ForbiddenVolumes = [.. ForbiddenSiblings()] };
         if (command.IsEmpty && dto is { From: null, Repository: null })
             run = WithCommandOf(writes.Policy.Settings, run);
+        if (model is not null && command.IsEmpty && catalog.PolicyOf(manager.Namespace, source) is { } ofSource)
+            run = WithCommandOf(ofSource.Settings, run);
+        if (model is not null && !run.Settings.Command.IsEmpty)
+            return InScratchService(run, model);
         // A template takes only dumps, whatever their source.
         if (run.Settings.Command.IsEmpty && BackupPolicy.IsTemplate(name)
             && (catalog.PolicyOf(manager.Namespace, name) ?? catalog.PolicyOf(manager.Namespace, source)) is { } policy)
@@ -71,9 +76,15 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
             return IntoNewCopy(run, copy);
         if (dto.Node is not null)
-            throw ApiException.Bad("a dump is restored in the volume's running task, so --node does not apply");
-        CommandTargets.Find(state, run, _copies.FirstOrDefault() ?? throw VolumeView.NotFound(name));
-        return run;
+            return _copies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.Serves)
+                ? IntoNewCopy(run, damaged)
+                : throw ApiException.Bad("a dump is restored on the volume's node, so --node does not apply");
+        var current = _copies.FirstOrDefault() ?? throw VolumeView.NotFound(name);
+        if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
+            throw ApiException.Conflict($"{CommandTargets.NoTask(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
+        return CanCopy(current, CommandTargets.Find(state, run, current))
+            ? run with { NodeId = current.NodeId, LoadsNewCopy = true, CopiesFiles = true }
+            : run;
     }
 
     /// <summary>The other volumes that the run may replace. Its snapshot, which is chosen later, decides.</summary>
@@ -94,12 +105,19 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
 
     public static IEnumerable<string> HazardsOf(StateSnapshot state, BackupRun run)
     {
+        if (run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
+            yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
+                + "be copied" + (new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume) is
+                    { Settings.Command.IsEmpty: false } ? ". The present data is dumped first" : "");
         if (run.Member is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
             yield break;
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
         if (copies is [var member] && ReplicaVolumes.IsMember(state, member))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
+        if (run is { LoadsNewCopy: true, CopiesFiles: false, UsesScratchService: false } && copies is [var present]
+            && state.Node(present.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(present))
+            yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
         if (run.LoadsNewCopy && copies is [var lost] && LoadReadiness.WriterOf(state, lost) is { } writer
             && UsesHostNetwork(state.SpecOf(writer), target))
             yield return $"task {state.NameOf(writer)} may listen on the address of node "
@@ -126,6 +144,33 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             CommandAccess = policy.CommandAccess,
         };
         return run with { Settings = settings };
+    }
+
+    /// <summary>A member passes the dump on to the others, so it must stay connected to them.</summary>
+    private bool CanCopy(Volume copy, ServiceTask writer)
+    {
+        var node = state.Node(copy.NodeId)!.Description;
+        return state.Level >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores)
+            && copy.IsBound && node.Volumes?.Find(copy.EngineName) is not { Fingerprint: not 0 }
+            && LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.IsMember(state, copy)
+            && MemberServices.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
+    }
+
+    /// <returns>the task of the source to imitate, if the target is a spare volume; else null</returns>
+    private ServiceTask? ScratchModel(string source) => state.Level >= Formats.Version05
+        && source != name && !BackupPolicy.IsTemplate(name)
+        && !new VolumeSiblings(state, manager.Namespace).ServicesOf(name).Any()
+            ? ScratchServices.ModelFor(state, manager.Namespace, source)
+            : null;
+
+    private BackupRun InScratchService(BackupRun run, ServiceTask model)
+    {
+        manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
+        RequireAccess(run.Source);
+        // The source's node has the image, and a repository that is a local folder.
+        var near = dto.Node is null && model.NodeId is { } id ? state.Node(id) : null;
+        var node = near is { IsReady: true, TakesTasks: true } ? near : Target();
+        return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
     }
 
     private BackupRun IntoNewCopy(BackupRun run, Volume lost)

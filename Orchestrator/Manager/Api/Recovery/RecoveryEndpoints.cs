@@ -54,6 +54,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
             Services = restored.Services,
             FormerManagers = restored.FormerManagers,
             AutoLock = restored.AutoLock,
+            ForkedAt = restored.ForkedAt,
         };
         await Respond.JsonAsync(http, dto, WireJson.Default.RestoreResponseDto);
     }

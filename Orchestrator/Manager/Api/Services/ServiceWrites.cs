@@ -200,7 +200,7 @@ internal static class ServiceWrites
         {
             var before = number is { } asked ? Kept(state, old, asked).Spec : Revisions.Previous(state, old)
                 ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
-            hazards = [.. ExposureWarnings.Of(before, state), .. StartFirstWarnings.Of(before)];
+            hazards = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
         }, UpdateState.RollbackStarted, Revisions.AskedFor, isDeployment: false, ct);
         return [.. hazards, .. warnings];
@@ -217,7 +217,7 @@ internal static class ServiceWrites
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
             RequireLevel(manager, spec);
-            hazards = [.. ExposureWarnings.Of(spec, state), .. StartFirstWarnings.Of(spec)];
+            hazards = [.. ExposureWarnings.Of(spec, state), .. TwoWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return Creation(
                     state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });

@@ -45,7 +45,9 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 return [];
             case StackChangeDto.BackupPolicy:
                 manager.Require(new(Verb.Update, BackupEndpoints.Kind), $"it is needed to restore {kind} {name}");
-                var dto = BackupMapper.Write(Find(revision.BackupPolicies, one => one.Volume == name), revision.Stack);
+                var recorded = Find(revision.BackupPolicies, one => one.Volume == name);
+                var dto = BackupMapper.Write(
+                    new RollbackTarget(manager.State, revision).Resolve(recorded), revision.Stack);
                 return await manager.UntilAcceptedAsync(
                     state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
             default:

@@ -104,7 +104,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         }
         else if (present is null || !RollbackTarget.HaveSameContent(present, content))
         {
-            if (present is Secret && IsRepositoryPassword(file.Name))
+            if (present is Secret && OpensRepository(file.Name))
             {
                 _warnings.Add($"secret {file.Name} keeps its present content, which opens a backup repository");
                 return;
@@ -129,8 +129,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 + "data is kept, but not copied");
     }
 
-    private bool IsRepositoryPassword(string secret) => state.All(StoredKinds.BackupPolicies).Values.Any(
-        policy => policy.Settings.Repository.PasswordSecret.Equals(secret, StringComparison.OrdinalIgnoreCase));
+    private bool OpensRepository(string secret) => state.All(StoredKinds.BackupPolicies).Values.Any(
+        policy => policy.Settings.Repository.Secrets().Contains(secret, StringComparer.OrdinalIgnoreCase));
 
     private void AddBackupPolicies()
     {
@@ -143,7 +143,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 Restore(StackChangeDto.BackupPolicy, volume, present);
             else if (present.Stack != revision.Stack)
                 _warnings.Add($"the backup policy of volume {volume} is kept: it no longer belongs to the stack");
-            else if (!Canonical.Same(RecordedBackupPolicy.Of(present), recorded))
+            else if (!Canonical.Same(RecordedBackupPolicy.Of(present), _target.Resolve(recorded)))
             {
                 Restore(StackChangeDto.BackupPolicy, volume, present);
                 var next = recorded.Settings.Repository;

@@ -131,4 +131,14 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     }
 
     private TaskFile? Named(string name, bool isSecret) => isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
+
+    /// <summary>With the present credentials of the same repository, since earlier ones may be revoked.</summary>
+    public RecordedBackupPolicy Resolve(RecordedBackupPolicy policy)
+    {
+        var present = state.All(StoredKinds.BackupPolicies)
+            .GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, policy.Volume))?.Settings.Repository;
+        return present?.Location == policy.Settings.Repository.Location
+            ? policy with { Settings = policy.Settings with { Repository = present } }
+            : policy;
+    }
 }

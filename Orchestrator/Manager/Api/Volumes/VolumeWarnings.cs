@@ -16,7 +16,7 @@ internal static class VolumeWarnings
             yield break;
         spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
-        foreach (var warning in StartFirstWarnings.Of(spec))
+        foreach (var warning in TwoWriterWarnings.Of(spec))
             yield return warning;
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfScalingDown(state, old))

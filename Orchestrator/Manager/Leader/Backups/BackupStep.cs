@@ -16,23 +16,37 @@ internal sealed class BackupStep(
     /// <exception cref="IOException">the connection was lost</exception>
     public async Task<ResticResult> RunAsync(CancellationToken ct)
     {
+        var images = run.IsCluster ? new ImageBackups(context.Streams, context.Time, context.Self, state) : null;
+        var ofImages = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
         foreach (var call in _plan.Calls())
         {
-            var access = RepositorySecrets.Resolve(state, run.Namespace, call.Repository);
-            var result = await SendAsync(call.Request with { Access = access }, ct);
+            var result = await SendAsync(call, ct);
             call.Result = result with { Error = BackupWorker.Clean(result.Error) };
         }
-        return _plan.Result;
+        if (images is not null && run.Phase == BackupPhase.Pruning && _plan.Result.Error.Length == 0
+            && _plan.Listings is [var listing])
+            ofImages = await images.PruneAsync(listing.Result.Snapshots.Except(_plan.Result.Snapshots), ct);
+        return ofImages.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Clean(ofImages) };
     }
 
-    private Task<ResticResult> SendAsync(ResticStreamRequest request, CancellationToken ct)
+    private async Task<ResticResult> SendAsync(StepCall call, CancellationToken ct)
     {
-        return request.Operation switch
+        var request = call.Request with { Access = RepositorySecrets.Resolve(state, run.Namespace, call.Repository) };
+        try
         {
-            ResticOperation.BackUpStream => Send(run.IsCluster ? WriteClusterAsync : Command().ExportAsync, null, ct),
-            ResticOperation.RestoreStream => Command().ImportAsync((sink, token) => Send(null, sink, token), ct),
-            _ => Send(null, null, ct),
-        };
+            if (request.Operation == ResticOperation.RestoreStream)
+                return await Command(run.Settings).ImportAsync((sink, token) => Send(null, sink, token), ct);
+            if (request.Operation != ResticOperation.BackUpStream)
+                return await Send(null, null, ct);
+            if (run.IsCluster)
+                return await Send(WriteClusterAsync, null, ct);
+            var dump = Command(call.UndoSettings ?? run.Settings);
+            return dump.WithErrorOutput(await Send(dump.ExportAsync, null, ct));
+        }
+        catch (BackupRunException e) when (call.UndoSettings is not null)
+        {
+            return new ResticResult { Error = e.Message };
+        }
 
         Task<ResticResult> Send(
             Func<ResticExchange.Sink, CancellationToken, Task>? input, ResticExchange.Sink? output,
@@ -41,8 +55,8 @@ internal sealed class BackupStep(
                 .RunAsync(run.NodeId ?? context.Self, request, token);
     }
 
-    private DumpCommand Command() =>
-        new(context.Streams, CommandTargets.Find(state, run, _plan.Copy), run.Settings.Command);
+    private DumpCommand Command(BackupSettings settings) => new(
+        context.Streams, CommandTargets.Find(state, run with { Settings = settings }, _plan.Copy), settings.Command);
 
     private async Task WriteClusterAsync(ResticExchange.Sink output, CancellationToken ct)
     {

@@ -9,14 +9,27 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
 {
     private const int MaxErrorLength = 400;
 
+    /// <summary>A pipe hides the exit code of a failed dump, but its output is then as small as this.</summary>
+    private const int SuspectBytes = 4096;
+
     private string _errors = "";
+    private long _exported;
+
+    private string ErrorOutput => _errors.Trim() is { Length: > 0 } errors
+        ? BackupWorker.Clean($"the command's standard error ends with: {errors}")
+        : "";
+
+    /// <summary>Adds the error output of <see cref="ExportAsync"/>. Some programs report progress there.</summary>
+    public ResticResult WithErrorOutput(ResticResult result) =>
+        _exported < SuspectBytes ? result with { Warning = ErrorOutput } : result with { Note = ErrorOutput };
 
     /// <summary>Returns only if the command has written something and exited with 0.</summary>
     public async Task ExportAsync(ResticExchange.Sink output, CancellationToken ct)
     {
         await using var stream = await OpenAsync(hasInput: false, ct);
         await using var channel = new TaskChannel(stream, stream, ct);
-        if (await ReadAsync(channel, output, ct) == 0)
+        _exported = await ReadAsync(channel, output, ct);
+        if (_exported == 0)
             throw BackupRunException.Conflict("the command wrote nothing to its standard output");
     }
 
@@ -37,9 +50,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await reading;
             // Some clients, such as psql, exit with 0 after errors.
-            return _errors.Trim() is { Length: > 0 } errors
-                ? result with { Warning = BackupWorker.Clean($"the command's standard error ends with: {errors}") }
-                : result;
+            return result with { Warning = ErrorOutput };
         }
         catch (OperationCanceledException) when (channel.Ended.IsCancellationRequested && !ct.IsCancellationRequested)
         {

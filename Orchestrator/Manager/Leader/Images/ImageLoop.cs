@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
+using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Leader.Images;
 
@@ -27,6 +29,9 @@ internal sealed partial class ImageLoop(
 
     private readonly NodeImages _nodes = new(streams, time);
     private int _copies;
+
+    /// <summary>The leader's node, which reads the cluster backup.</summary>
+    public NodeId Self { get; init; }
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -92,7 +97,8 @@ internal sealed partial class ImageLoop(
             .Concat(state.Nodes.Values.Where(node => node.IsReady).SelectMany(
                 node => PeerImage.RequestedBy(node.Description),
                 (node, request) => new Job(node.Id, request.Image, request.Service)))
-            .Concat(ImageCatalog.Spares(state).Select(need => new Job(need.Node, need.Image) { IsSpare = true }))
+            .Concat(ImageCatalog.Spares(state).Concat(ImageCatalog.Lost(state)).Except(ImageCatalog.Missing(state))
+                .Select(need => new Job(need.Node, need.Image) { IsSpare = true }))
             .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
@@ -146,7 +152,15 @@ internal sealed partial class ImageLoop(
             : $"the nodes that have it are unavailable: {string.Join(", ", copies.Take(MaxSources).Select(NameOf))}";
         var latest = ImageCatalog.Resolve(state, name.WithoutDigest);
         var taggedAt = latest?.Name.Digest == name.Digest ? latest.Image.TaggedAt : 0;
-        await CopyAsync(sources, target, ImageCatalog.ImportRequest(state, name, taggedAt), reason, ct);
+        var import = ImageCatalog.ImportRequest(state, name, taggedAt);
+        if (sources.Count == 0 && new BackupCatalog(state).PolicyOf("", "") is not null)
+        {
+            var error = await new ImageBackups(streams, time, Self, state).RestoreAsync(target, import, ct);
+            if (error.Length == 0)
+                return;
+            reason += $". The cluster backup does not provide it: {BackupWorker.Clean(error)}";
+        }
+        await CopyAsync(sources, target, import, reason, ct);
     }
 
     /// <param name="reason">why there are no sources</param>

@@ -38,6 +38,22 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
             },
             ct);
 
+    /// <param name="read">consumes the transfer, which has all layers</param>
+    public Task<ImageReply> ExportAsync(
+        NodeId source, string image, Func<Stream, CancellationToken, Task<ImageReply>> read, CancellationToken ct) =>
+        CallAsync(
+            source, new() { Operation = ImageOperation.Export, Image = image }, TransferTimeout,
+            async (stream, token) =>
+            {
+                var export = await WithinAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
+                if (export.Error.Length > 0)
+                    return export;
+                await FrameStream.WriteFrameAsync(stream, new ImageReply(), token);
+                await stream.CompleteWritesAsync(token);
+                return await read(stream, token);
+            },
+            ct);
+
     /// <summary>Relays the layers that the target lacks, because workers have no listener.</summary>
     /// <param name="image">as the source knows it</param>
     public async Task<ImageReply> CopyAsync(

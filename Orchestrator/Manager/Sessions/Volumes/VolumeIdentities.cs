@@ -28,7 +28,11 @@ internal static class VolumeIdentities
                where copy.Hold is not { IsLoading: true }
                select new VolumeIdentityUpdate
                {
-                   Volume = VolumeReference.To(copy), Identity = identity with { Successor = SuccessorOf(state, copy) },
+                   Volume = VolumeReference.To(copy),
+                   Identity = identity with
+                   {
+                       Successor = SuccessorOf(state, copy), Fork = state.Cluster?.Forks.LastOrDefault()?.Id,
+                   },
                },
         ];
     }
@@ -46,6 +50,8 @@ internal static class VolumeIdentities
         VolumeIdentity? IdentityToStore(EngineVolume found)
         {
             if (found.Identity is not { } identity || state.Level < Formats.DataSafety)
+                return null;
+            if (identity.Fork is not null && state.Level < Formats.Version05)
                 return null;
             var successor = UnknownSuccessorOf(state, identity);
             var row = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{found.Name}");

@@ -56,9 +56,6 @@ internal static class ResticOutput
     public const string NoSuchFile = "no such file or directory";
     public const string NotDirectory = "not a directory";
 
-    /// <summary>Enough for the names of the volumes that are saved in one stop.</summary>
-    private const int MaxTags = 128;
-
     private const int MaxTagLength = 300;
 
     private static readonly string[] PermanentErrors =
@@ -126,7 +123,7 @@ internal static class ResticOutput
     {
         Id = line.Id!,
         Time = line.Time,
-        Tags = [.. (line.Tags ?? []).Where(tag => tag is { Length: <= MaxTagLength }).Take(MaxTags)],
+        Tags = [.. (line.Tags ?? []).Where(tag => tag is { Length: <= MaxTagLength }).Take(ResticSnapshot.MaxTags)],
         Bytes = line.Summary?.TotalBytesProcessed ?? 0,
     };
 }

@@ -173,6 +173,18 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         return new ResticResult { Bytes = restic.Meter.BytesDone };
     }
 
+    /// <summary>
+    /// A lock would block the backups for as long as the check takes. Without one, a concurrent prune looks like
+    /// damage, so only a failure is confirmed with a lock.
+    /// </summary>
+    public async Task<ResticResult> VerifyAsync(CancellationToken ct)
+    {
+        string[] check = ["check", $"--read-data-subset={request.Subset}"];
+        if ((await restic.RunAsync(new([.. check, "--no-lock"], DiscardAsync), ct)).Code != 0)
+            await RunAsync(check, ct);
+        return new ResticResult();
+    }
+
     /// <summary>restic removes only stale locks: those of dead local processes, and those older than 30 min.</summary>
     public Task UnlockAsync(CancellationToken ct) => restic.RunAsync(new(["unlock"], DiscardAsync), ct);
 

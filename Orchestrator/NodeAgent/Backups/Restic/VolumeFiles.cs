@@ -62,16 +62,19 @@ internal static class VolumeFiles
     /// All files, and a directory, were created after that time. A spool replaces its files but keeps its directories.
     /// False on a file system without creation times.
     /// </summary>
-    public static bool WasRecreated(string directory, DateTimeOffset since, CancellationToken ct)
+    /// <param name="byteLimit">false if the files have that many bytes</param>
+    /// <param name="minBytes">below it, any number of new files suffices</param>
+    public static bool WasRecreated(
+        string directory, DateTimeOffset since, long byteLimit, long minBytes, CancellationToken ct)
     {
         var options = new EnumerationOptions
         {
             RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint,
         };
-        var entries = new FileSystemEnumerable<(string, bool)>(
-            directory, (ref entry) => (entry.ToFullPath(), entry.IsDirectory), options);
-        var (files, hasNewDirectory) = (0, false);
-        foreach (var (path, isDirectory) in entries)
+        var entries = new FileSystemEnumerable<(string, bool, long)>(
+            directory, (ref entry) => (entry.ToFullPath(), entry.IsDirectory, entry.Length), options);
+        var (files, bytes, hasNewDirectory) = (0, 0L, false);
+        foreach (var (path, isDirectory, length) in entries)
         {
             ct.ThrowIfCancellationRequested();
             if (LibC.statx(LibC.AT_FDCWD, path, LibC.AT_SYMLINK_NOFOLLOW, LibC.STATX_BTIME, out var status) < 0)
@@ -81,11 +84,11 @@ internal static class VolumeFiles
             if (isDirectory)
                 hasNewDirectory |= isNew;
             else if (isNew)
-                files++;
+                (files, bytes) = (files + 1, bytes + length);
             else
                 return false;
         }
-        return hasNewDirectory && files >= MinRecreatedFiles;
+        return (files > 0 && bytes < minBytes) || (hasNewDirectory && files >= MinRecreatedFiles && bytes < byteLimit);
     }
 
     /// <summary>Replaces an empty directory atomically and durably, so a directory with entries is complete.</summary>

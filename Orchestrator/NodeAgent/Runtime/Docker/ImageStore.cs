@@ -18,7 +18,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     private readonly ImageCalls _engine = new(client, time);
     private readonly ImagePins _pins = new(client);
-    private readonly ImageArchives _archives = new(new(client, time), $"{ledgerPath}.archives");
+    private readonly SavedImages _archives = new(new(client, time), $"{ledgerPath}.archives");
     private readonly ImageLedger _ledger = new(ledgerPath, log);
     private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
 

@@ -19,6 +19,12 @@ internal sealed class BackupChecker(DataScenario scenario)
     /// <summary>The volumes whose backup the healed cluster has yet to restore.</summary>
     public IEnumerable<string> Unverified => _good.Keys.Except(_restoredAfterHealing);
 
+    /// <summary>What a user names when the restore needs a choice.</summary>
+    public SavedSnapshot? ChoiceFor(string volume) => _good.GetValueOrDefault(volume) is { } good
+        ? scenario.Restic.Stored.LastOrDefault(
+            one => one.Volume == volume && IsAsGood(one, good) && SetOf(one, scenario.Restic.Stored)?.All(ContinuesData) == true)
+        : null;
+
     public void Committed(StateSnapshot before, StateSnapshot after)
     {
         var (earlier, later) = (before.All(StoredKinds.BackupRuns), after.All(StoredKinds.BackupRuns));
@@ -102,7 +108,7 @@ internal sealed class BackupChecker(DataScenario scenario)
         if (run.Namespace.Length > 0)
             scenario.Count(Effect.RestoreInNamespace);
         scenario.Count(run.Settings.Command.IsEmpty ? Effect.FileRestore : Effect.DumpRestore);
-        if (run.LoadsNewCopy)
+        if (run is { LoadsNewCopy: true, CopiesFiles: false })
             scenario.Count(Effect.DumpRestoreOfLostVolume);
         if (run.Settings.Command.IsEmpty || run.LoadsNewCopy)
             scenario.Writes.Replace(before, snapshot.Volume, snapshot.Content, run.LoadsNewCopy ? run.NodeId : null);

@@ -155,6 +155,11 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             if (scenario.Writes.MayBeEmpty(mount.Name) && !State.Volumes.Values.Any(copy => copy.Name == mount.Name)
                 && State.Nodes.Values.Count(node => node.Description.Volumes?.Find(mount.Name) is not null) > 1)
                 yield return new VolumeCommands(scenario, mount.Name).Reset;
+        // A restore of one volume to another node warns that its task needs the other one there too.
+        foreach (var task in State.Tasks.Values.Where(State.IsUnplaced))
+            if (VolumeMounts.Of(State, task).SelectMany(mount => CurrentCopies.Of(State, mount.Name)).ToList() is [var first, var second]
+                && first.NodeId != second.NodeId && State.All(StoredKinds.VolumeMoves).Values.All(move => move.IsOver))
+                yield return () => new VolumeCommands(scenario, second.Name).Move(scenario.HostOf(first.NodeId));
         foreach (var service in State.Services.Values)
         {
             var (spec, team) = (service.Spec, _teams[service.Namespace]);

@@ -61,6 +61,7 @@ internal sealed class SimulatedRestic(DataScenario scenario)
             ResticOperation.BackUpLive or ResticOperation.BackUpStopped => BeginSave(node, request),
             ResticOperation.BackUpStream or ResticOperation.RestoreStream => () => RunCommand(node, request, task),
             ResticOperation.RestoreFiles => () => RestoreFiles(node, request),
+            ResticOperation.CopyVolume => () => CopyVolume(node, request),
             ResticOperation.Prune => () => Forget(request),
             _ => throw new UnreachableException(),
         };
@@ -126,6 +127,16 @@ internal sealed class SimulatedRestic(DataScenario scenario)
             return Failure("another volume has the name");
         if (volume.Content.LastWrite == 0)
             volume.Content = this[request.Snapshot].Content;
+        return new();
+    }
+
+    private static ResticResult CopyVolume(NodeConnection node, ResticStreamRequest request)
+    {
+        if (node.Storage.Find(request.Source!) is not { } source || node.Storage.IsMounted(source))
+            return Failure("the volume is missing or in use");
+        if (node.Storage.Create(request.Volume!) is not { } volume)
+            return Failure("another volume has the name");
+        volume.Content = source.Content;
         return new();
     }
 

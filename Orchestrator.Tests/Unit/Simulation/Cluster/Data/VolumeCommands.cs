@@ -28,6 +28,8 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
         var request = _plain == Specs.DumpedVolume
             ? new VolumeRestoreDto { Command = ["import"] }
             : new VolumeRestoreDto { Node = node?.Id.Value };
+        if (scenario.OneIn(3))
+            request.Snapshot = scenario.Backups.ChoiceFor(name)?.Entry.Id;
         return [Change.Create(new RestoreRequest(manager, manager.State, _plain, request).ToRun())];
     });
 

@@ -10,14 +10,12 @@ internal static class HealthCheckWarnings
     private static readonly string[] ForkingSyntax = ["|", "&", ";", "`", "$(", "\n"];
 
     public static IEnumerable<string> Of(TaskTemplate template) => template.AllContainers()
-        .Where(container => container is { Init: not true, Health: { } check } && Forks(check) && IsPostgres(container))
+        .Where(container => container is { Init: not true, Health: { } check } && Forks(check)
+            && DatabaseImages.IsPostgres(container))
         .Select(container => $"if the health check of {container.Image} times out, PostgreSQL may drop all connections "
             + "and start crash recovery: add --init (init: true in a Compose file), or check with a single command");
 
     private static bool Forks(HealthCheck check) =>
         check.Test is ["CMD-SHELL", _] or ["CMD", [.., 's', 'h'], ['-', .., 'c'], _]
         && ForkingSyntax.Any(syntax => check.Test[^1].Trim().Contains(syntax, StringComparison.Ordinal));
-
-    private static bool IsPostgres(ContainerSpec container) => container.Image.Split('/')[^1].Split(':', '@')[0]
-        is "postgres" or "postgresql" or "postgis" or "pgvector" or "timescaledb";
 }

@@ -1,12 +1,10 @@
-using Orchestrator.Core.Primitives;
-
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
 /// Copies of pushed images outside the engine. <c>docker system prune -a</c> spares only the images of running
 /// containers, so it would remove the image of a scheduled job from all nodes.
 /// </summary>
-internal sealed class ImageArchives(ImageCalls engine, string directory)
+internal sealed class SavedImages(ImageCalls engine, string directory)
 {
     private readonly KeyedGate _gate = new();
 

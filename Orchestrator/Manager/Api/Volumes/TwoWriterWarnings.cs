@@ -1,7 +1,10 @@
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Warns that <c>start-first</c> lets a task and its replacement write to the same files. Pure.</summary>
-internal static class StartFirstWarnings
+/// <summary>Warns that a task and its replacement can write to the same files. Pure.</summary>
+internal static class TwoWriterWarnings
 {
     public static IEnumerable<string> Of(ServiceSpec spec)
     {
@@ -9,8 +12,16 @@ internal static class StartFirstWarnings
             yield break;
         var subject = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
+        if (DatabaseImages.IsDatabase(spec.Template.Container) && mount.Type == MountType.Volume
+            && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BoundPath(mount.Volume?.Driver) is null
+            && !Exclusiveness.IsOnePerSlot(spec))
+            yield return $"{subject}if its node is cut off, a second database server starts on the shared {data} while "
+                + $"the first one still runs: add --exclusive (label {ServiceOptions.Exclusive.Label})";
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })
-            if (policy?.Order == UpdateOrder.StartFirst)
+            if (policy?.Order == UpdateOrder.StartFirst && DatabaseImages.IsDatabase(spec.Template.Container))
+                yield return $"{subject}the {name} order start-first would let two database servers write to {data}, "
+                    + "so the old task stops first";
+            else if (policy?.Order == UpdateOrder.StartFirst)
                 yield return $"{subject}with the {name} order start-first, the old and the new task write to {data} at "
                     + $"the same time, which corrupts a database. Use stop-first (--{name}-order, {name}_config.order "
                     + "in Compose, strategy Recreate in Kubernetes), or mount it read-only";

@@ -1,0 +1,78 @@
+using System.Text.RegularExpressions;
+
+namespace Orchestrator.Tests.Integration.Backups;
+
+/// <summary>Runs the shell blocks of the guides in docs/data on host 1 of a lab.</summary>
+internal abstract partial class ManualTests
+{
+    protected const string Create = "swarmnet service create -q --no-resolve-image";
+
+    protected LabCluster Cluster { get; private set; } = null!;
+
+    protected DaemonProcess Manager { get; set; } = null!;
+
+    protected Lab Lab => Cluster.Lab;
+
+    protected string Repository => $"{Lab.Directory}/backups";
+
+    [TearDown]
+    public async Task DownAsync()
+    {
+        if (Cluster is null)
+            return;
+        if (Manager != Cluster.Manager)
+            await Manager.DisposeAsync();
+        await Cluster.DisposeAsync();
+    }
+
+    protected async Task StartClusterAsync(int hosts)
+    {
+        Cluster = await LabCluster.StartAsync(ClientKind.Swarmnet, hosts);
+        Manager = Cluster.Manager;
+        await RunAsync($"ln -s {Manager.Program} swarmnet");
+    }
+
+    protected async Task LoadImagesAsync(string archive)
+    {
+        var cached = await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", archive);
+        await Lab.DockerAsync(1, "load", "-qi", cached.Succeeded());
+    }
+
+    protected string[] BlocksOf(string file, string heading)
+    {
+        var page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/data/{file}")
+            .Replace("/mnt/backups", Repository).Replace("192.168.1.10", Lab.Address(1));
+        var section = page.Split($"# {heading}\n")[1].Split("\n## ")[0];
+        return [.. Block().Matches(section).Select(block => $"exec <<<y\n{block.Groups[1].Value}")];
+    }
+
+    protected async Task AwaitAsync(string command, string pattern) => await Eventually.Get(
+        command, () => TryAsync(command), result => Regex.IsMatch(result.Output, pattern), TimeSpan.FromMinutes(3));
+
+    /// <summary>Each command gets its own time limit.</summary>
+    protected async Task RunEachAsync(string script)
+    {
+        foreach (var command in script.Replace("\\\n", "").Split('\n'))
+            await RunAsync(command);
+    }
+
+    protected async Task<string> RunAsync(string script)
+    {
+        var result = await TryAsync(script);
+        await TestContext.Out.WriteLineAsync($"{result}");
+        return result.Succeeded();
+    }
+
+    protected Task<ProgramResult> TryAsync(string script)
+    {
+        var prefix = Lab.RunIn(1);
+        return Programs.RunAsync(prefix[0],
+        [
+            .. prefix[1..], "env", $"HOME={Lab.Project}", $"SWARMNET_HOST=unix://{Manager.Socket}",
+            $"DOCKER_HOST=unix://{Lab.Socket(1)}", "bash", "-ec", $"PATH=~:$PATH; cd; {script}",
+        ]);
+    }
+
+    [GeneratedRegex("```sh\n(.*?)```", RegexOptions.Singleline)]
+    private static partial Regex Block();
+}

@@ -1,0 +1,155 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Problems;
+
+namespace Orchestrator.Tests.Unit.Backups;
+
+/// <summary>A dump is loaded beside the present data, and a failed restore is a problem.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class SafeRestoreTests
+{
+    private readonly BackupRig _rig = new BackupRig("data").Upgrade();
+
+    private string[] Problems => [.. BackupProblems.Of(_rig.State, _rig.Cluster.Plane.Now).Select(one => one.Id)];
+
+    [SetUp]
+    public void BackUp()
+    {
+        _rig.SetPolicy("data", consistency: BackupConsistency.Command);
+        _rig.Write("yesterday");
+        _rig.BackUp("data");
+        _rig.Write("today's rows");
+    }
+
+    [Test]
+    public void The_earlier_data_stays_as_a_stale_copy()
+    {
+        _rig.Observe = () => Assert.That(_rig.Data == "today's rows" || _rig.Runs.All(run => run.IsOver)
+            || _rig.Cluster.Plane.Running(_rig.Db).All(task => task.IsIsolated));
+        Assert.That(Load().Note, Does.EndWith("volume reset --node a --copy data data"));
+        Assert.That(_rig.CopiesOf("data"), Is.EqualTo("yesterday today's rows"));
+        Assert.That(_rig.State.Volumes.Values.MaxBy(copy => copy.Generation)!.IsActive);
+    }
+
+    [Test]
+    public void A_failure_changes_nothing_and_is_a_problem_until_a_restore_succeeds(
+        [Values(ResticOperation.CopyVolume, ResticOperation.RestoreStream)] ResticOperation failing)
+    {
+        _rig.Fails = request => request.Operation == failing;
+        Assert.That(Load().Phase, Is.EqualTo(BackupPhase.Failed));
+        Assert.That((_rig.CopiesOf("data"), _rig.Cluster.NodesOf(_rig.Db)), Is.EqualTo(("today's rows", "a")));
+        Assert.That(Problems, Is.EqualTo(["backup/restore/data"]));
+
+        _rig.Fails = _ => false;
+        Load();
+        Assert.That(Problems, Is.Empty);
+    }
+
+    /// <summary>After a cluster restore, it would otherwise outrank a newer copy whose node has not connected yet.</summary>
+    [Test]
+    public void A_failed_load_does_not_make_the_earlier_copy_look_newer()
+    {
+        var generation = _rig.Active.Single().Generation;
+        _rig.Fails = request => request.Operation == ResticOperation.RestoreStream;
+        Load();
+        Assert.That(_rig.Active.Single().Generation, Is.EqualTo(generation));
+    }
+
+    [Test]
+    public void A_restore_in_place_saves_the_present_data_first_and_never_as_the_default()
+    {
+        var undo = _rig.Restore("data").Note.Split(' ')[^1];
+        _rig.Restore("data");
+        Assert.That(_rig.Data, Is.EqualTo("yesterday"));
+
+        _rig.Restore("data", run => run with { Snapshot = undo });
+        Assert.That((_rig.Data, _rig.BackUp("data").Warning), Is.EqualTo(("today's rows", "")));
+    }
+
+    [Test]
+    public void A_spare_volume_is_loaded_by_a_temporary_service_without_a_network()
+    {
+        _rig.Cluster.Plane.ChangeNode("a", node => node with { Number = 1, Description = node.Description with { Networking = new() } });
+        var (specs, before) = (new List<ServiceSpec>(), _rig.State.Services.Keys.ToArray());
+        _rig.Observe = () => specs.AddRange(_rig.State.Services.Values.Where(one => !before.Contains(one.Id.Value)).Select(one => one.Spec));
+        var run = LoadEmptyCopy(one => one with { Volume = "spare", UsesScratchService = true });
+
+        Assert.That((run.Error, _rig.Data), Is.EqualTo(("", "today's rows yesterday")), run.Waiting);
+        Assert.That(specs[0].Template.Networks.Single().Network, Is.EqualTo(NodeNetworks.None));
+        Assert.That(specs[0].Template.AllMounts().Single().Source, Is.EqualTo("spare"));
+        Assert.That(_rig.State.Services.Keys, Is.EquivalentTo(before));
+    }
+
+    [TestCase("/etc/db", true)]
+    [TestCase("/init/schema.sql", true)]
+    [TestCase("/archive", false)]
+    public void The_temporary_service_reads_configuration_and_writes_to_no_host_path(string target, bool isKept)
+    {
+        var bind = new Mount { Type = MountType.Bind, Source = "/srv/db", Target = target };
+        _rig.Cluster.Update(_rig.Db, spec => spec with
+        {
+            Template = spec.Template.MapContainers(one => one with { Mounts = one.Mounts.Add(bind) }),
+        });
+        var run = _rig.Runs.Single() with { Source = "data", Volume = "spare" };
+        var scratch = ScratchServices.Create(_rig.State, run, default).Select(one => one.Value).OfType<Service>().Single();
+        Assert.That(scratch.Spec.Template.AllMounts().Last(),
+            Is.EqualTo(isKept ? bind with { ReadOnly = true } : new Mount { Type = MountType.Volume, Target = target }));
+    }
+
+    [Test]
+    public void A_lost_volume_with_a_newer_copy_elsewhere_needs_a_choice([Values] bool isNewer)
+    {
+        var (current, saved) = (_rig.Active.Single(), _rig.Snapshots.Single().Snapshot.Time);
+        _rig.Cluster.AddToEngine("b", "data", "moved");
+        _rig.Cluster.Plane.Apply(Change.Create(current with
+        {
+            Meta = new(), Id = "moved", Origin = current.Lineage, NodeId = new("b"), Hostname = "b", IsStale = true, Slots = [],
+            StoredGeneration = saved.AddHours(isNewer ? 1 : -1).ToUnixTimeMilliseconds(),
+        }));
+        _rig.Cluster.Set(NodeState.Down, "a");
+
+        var run = LoadEmptyCopy(same => same);
+        Assert.That(run.IsOver);
+        Assert.That(run.Error, isNewer ? Does.Contain("volume reset --node b --copy data data") : Is.Empty);
+    }
+
+    [Test]
+    public void A_new_cluster_does_not_take_the_data_of_a_rehearsal()
+    {
+        var plane = _rig.Cluster.Plane;
+        plane.Apply([.. BackupScheduler.AfterRestore(_rig.State, plane.Now, "rehearsal")]);
+        _rig.BackUp("data");
+        _rig.ForgetRuns();
+        plane.Apply(Change.Update(_rig.State.Cluster! with { Forks = [] }));
+        _rig.Retag(tag => tag == $"cluster={_rig.State.Cluster!.Id}" ? "cluster=lost" : tag);
+        Assert.That(Load().Error, Does.Contain("rehearsal").And.Contain(_rig.Snapshots[0].Snapshot.Id[..8]));
+    }
+
+    [Test]
+    public void Checks_rotate_through_the_data_daily_and_repeat_a_part_that_failed()
+    {
+        var plane = _rig.Cluster.Plane;
+        plane.Apply(Change.Update(_rig.Runs.Single() with { BytesDone = 3L << 30 }));
+        var subsets = new List<string>();
+        foreach (var error in new[] { "", "damaged", "", "", "" })
+        {
+            var due = RepositoryChecks.Due(_rig.State, default, plane.Now).Single();
+            subsets.Add(RepositoryChecks.SubsetOf(due));
+            plane.Apply([.. RepositoryChecks.Record(
+                _rig.State, due, new() { Target = due.Target, At = plane.Now, Round = due.NextRound, Error = error })]);
+            Assert.That(RepositoryChecks.Due(_rig.State, default, plane.Now), Is.Empty);
+            Assert.That(Problems, Has.Length.EqualTo(error.Length == 0 ? 0 : 1));
+            plane.Advance(RepositoryChecks.Interval);
+        }
+        Assert.That(subsets, Is.EqualTo(["1/3", "2/3", "2/3", "3/3", "1/3"]));
+    }
+
+    private BackupRun Load() => _rig.Restore("data", run => run with { LoadsNewCopy = true, CopiesFiles = true });
+
+    private BackupRun LoadEmptyCopy(Func<BackupRun, BackupRun> change)
+    {
+        var run = _rig.Restore("data", one => change(one with { LoadsNewCopy = true }));
+        _rig.Cluster.Run(); // the time for a task without a health check
+        return _rig.Finish(run.Id);
+    }
+}

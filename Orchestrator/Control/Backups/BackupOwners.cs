@@ -1,0 +1,29 @@
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The identities in repositories of this cluster, and of those that it was restored from. Pure.</summary>
+internal sealed class BackupOwners(Cluster cluster)
+{
+    /// <summary>Shows to any cluster that a restored one took the snapshot.</summary>
+    public const string ForkPrefix = "restored-";
+
+    /// <summary>Oldest first.</summary>
+    private readonly string[] _ids = [cluster.Id.Value, .. cluster.Forks.Select(fork => fork.Id)];
+
+    public string Own => _ids[^1];
+
+    public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.OwnerOf(snapshot) == Own;
+
+    /// <returns>0 for an unrelated cluster, such as a rehearsal of this one; the highest for this cluster</returns>
+    public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ids, SnapshotNames.OwnerOf(snapshot)) + 1;
+
+    /// <summary>Nothing tells this cluster whether that restore was a recovery or a rehearsal.</summary>
+    public bool IsOfUnrelatedFork(ResticSnapshot snapshot) => RankOf(snapshot) == 0
+        && SnapshotNames.OwnerOf(snapshot)?.StartsWith(ForkPrefix, StringComparison.Ordinal) == true;
+
+    /// <summary>An original took the snapshot after its restore, so two clusters continue the same data.</summary>
+    public bool HasDiverged(ResticSnapshot snapshot)
+    {
+        var rank = RankOf(snapshot);
+        return rank > 0 && rank < _ids.Length && snapshot.Time > cluster.Forks[rank - 1].At;
+    }
+}

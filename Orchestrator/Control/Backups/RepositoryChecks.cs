@@ -1,0 +1,81 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>A repository that has backups.</summary>
+/// <param name="Policy">of its newest backup</param>
+/// <param name="Backups">the last successful one of each volume, newest first</param>
+/// <param name="Last">null if it was never checked</param>
+internal sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? Last)
+{
+    /// <summary>A failed check is repeated on the same part of the data.</summary>
+    public int NextRound => Last is null ? 0 : Last.Round + (Last.Error.Length == 0 ? 1 : 0);
+}
+
+/// <summary>Decides which repository to check, and which part of its data to read. Pure.</summary>
+internal static class RepositoryChecks
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromDays(1);
+
+    /// <summary>Every byte is read within this many checks.</summary>
+    private const int MaxParts = 28;
+
+    private const long MinPartBytes = 1L << 30;
+
+    public static IEnumerable<UsedRepository> All(StateSnapshot state)
+    {
+        var catalog = new BackupCatalog(state);
+        var checks = catalog.Policies.SelectMany(policy => policy.Checks, (policy, check) => (policy.Namespace, check))
+            .ToLookup(one => (one.Namespace, one.check.Target), one => one.check);
+        return from runs in catalog.Runs
+               let run = runs.LastOrDefault(one => one is { IsRestore: false, Phase: BackupPhase.Succeeded })
+               let policy = run is null ? null : catalog.PolicyOf(run.Namespace, run.Volume)
+               where policy is not null && policy.Settings.Repository.Location == run.Settings.Repository.Location
+               orderby run.PhaseStartedAt descending
+               group (policy, run) by (policy.Namespace, Target: TargetOf(run)) into same
+               select new UsedRepository(
+                   same.Key.Target, same.First().policy, [.. same.Select(one => one.run)],
+                   checks[same.Key].MaxBy(check => check.At));
+    }
+
+    /// <summary>A manual backup also asks for a check, and any backup does after a failed one.</summary>
+    /// <param name="leader">runs restic for the cluster state</param>
+    public static IEnumerable<UsedRepository> Due(StateSnapshot state, NodeId leader, DateTimeOffset now)
+    {
+        var busy = state.All(StoredKinds.BackupRuns).Values
+            .Where(run => !run.IsOver && run.Phase != BackupPhase.Queued)
+            .Select(run => run.Settings.Repository.Location).ToHashSet();
+        return All(state).Where(repository => state.Level >= Formats.Version05 && IsDue(repository)
+            && !busy.Contains(repository.Policy.Settings.Repository.Location)
+            && state.Node(repository.Backups[0].NodeId ?? leader) is { IsReady: true } node
+            && node.Description.Abilities.HasFlag(AgentAbilities.SafeRestores));
+
+        bool IsDue(UsedRepository repository) => repository.Last is not { } last
+            || (now - last.At).Duration() >= Interval
+            || repository.Backups.Any(run => run.PhaseStartedAt > last.At && run.PhaseStartedAt <= now
+                && (run.IsManual || last.Error.Length > 0));
+    }
+
+    /// <returns>the value for <see cref="ResticStreamRequest.Subset"/></returns>
+    public static string SubsetOf(UsedRepository repository)
+    {
+        var parts = Math.Clamp(repository.Backups.Sum(run => run.BytesDone) / MinPartBytes, 1, MaxParts);
+        return FormattableString.Invariant($"{(repository.NextRound % parts) + 1}/{parts}");
+    }
+
+    /// <returns>nothing if the policy is gone</returns>
+    public static ImmutableArray<Change> Record(StateSnapshot state, UsedRepository repository, RepositoryCheck check)
+    {
+        if (state.All(StoredKinds.BackupPolicies).GetValueOrDefault(repository.Policy.Key) is not { } policy)
+            return [];
+        var others = All(state).Select(one => one.Target).Where(target => target != check.Target).ToHashSet();
+        var kept = policy.Checks.Where(one => others.Contains(one.Target));
+        return [Change.Update(policy with { Checks = [.. kept, check] })];
+    }
+
+    /// <summary>Each node has its own local folder.</summary>
+    private static string TargetOf(BackupRun run) =>
+        run is { Settings.Repository.IsFolder: true, IsOnNetworkStorage: false }
+            ? $"{run.Settings.Repository.Location} {run.NodeId?.Value}"
+            : run.Settings.Repository.Location;
+}

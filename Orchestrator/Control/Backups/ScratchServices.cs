@@ -1,0 +1,58 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>
+/// The temporary service that loads a dump into a spare volume. It is a copy of the source volume's service without a
+/// network, and writes to none of that service's data. Its id is the run's. Pure.
+/// </summary>
+internal static class ScratchServices
+{
+    /// <returns>null if no task writes to the volume</returns>
+    public static ServiceTask? ModelFor(StateSnapshot state, string space, string volume) =>
+        BackupCatalog.ActiveCopies(state, space, volume) is [var copy] ? LoadReadiness.WriterOf(state, copy) : null;
+
+    /// <returns>nothing without a model</returns>
+    public static ImmutableArray<Change> Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
+    {
+        if (ModelFor(state, run.Namespace, run.Source) is not { } model)
+            return [];
+        var (original, source) = (state.SpecOf(model), EngineNames.Of(run.Namespace, run.Source));
+        var replaced = VolumeMounts.Of(state, model).Where(one => one.Name == source)
+            .Select(one => one.Mount.Source).ToHashSet();
+        var spec = new ServiceSpec
+        {
+            Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
+            Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !ProbeOptions.IsProbeLabel(key))),
+            Template = original.Template.MapContainers(one => one with { Mounts = [.. one.Mounts.Select(Isolated)] })
+                with { Networks = [new() { Network = NodeNetworks.None }], Placement = null, Restart = null },
+        };
+        return Revisions.First(state.In(run.Namespace), new Service
+        {
+            Id = new ServiceId(run.Id), Meta = ObjectMeta.New(now), Spec = spec,
+            RegistryAuth = state.Service(model.ServiceId)!.RegistryAuth,
+        });
+
+        Mount Isolated(Mount mount)
+        {
+            if (mount.Type == MountType.Volume && replaced.Contains(mount.Source))
+                return mount with { Source = run.Volume };
+            if (mount.ReadOnly || mount.Source.Length == 0 || mount.IsScratch())
+                return mount;
+            return LooksLikeConfiguration(mount)
+                ? mount with { ReadOnly = true }
+                : new Mount { Type = MountType.Volume, Target = mount.Target };
+        }
+    }
+
+    public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
+        run.UsesScratchService && state.Service(new ServiceId(run.Id)) is { } service ? [Change.Delete(service)] : [];
+
+    /// <summary>Compose files often omit <c>:ro</c>. A wrong guess can only keep the service from starting.</summary>
+    private static bool LooksLikeConfiguration(Mount mount) => mount.Type == MountType.Bind
+        && (Path.HasExtension(mount.Target)
+            || mount.Target.Split('/') is ["", "etc" or "docker-entrypoint-initdb.d", ..]);
+}

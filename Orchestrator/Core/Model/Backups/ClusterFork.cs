@@ -1,0 +1,15 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// A restore from a cluster backup. The original may still run, as in a rehearsal, so the restored cluster has another
+/// identity in backup repositories. Its <see cref="Cluster.Id"/> stays, because certificates name it.
+/// </summary>
+[MessagePackObject]
+public sealed record ClusterFork
+{
+    [Key(0)] public required string Id { get; init; }
+
+    [Key(1)] public DateTimeOffset At { get; init; }
+}

@@ -1,0 +1,20 @@
+using MessagePack;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>The last check of a backup repository.</summary>
+[MessagePackObject]
+public sealed record RepositoryCheck
+{
+    /// <summary>The location, and the node if the repository is a local folder.</summary>
+    [Key(0)] public required string Target { get; init; }
+
+    /// <summary>When the check began.</summary>
+    [Key(1)] public DateTimeOffset At { get; init; }
+
+    /// <summary>The number of earlier checks that succeeded. It selects the part of the data to read.</summary>
+    [Key(2)] public int Round { get; init; }
+
+    /// <summary>Empty if the repository is intact.</summary>
+    [Key(3)] public string Error { get; init; } = "";
+}

@@ -1,0 +1,164 @@
+using System.IO.Pipelines;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Images;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
+using Orchestrator.Manager.Leader.Images;
+
+namespace Orchestrator.Manager.Leader.Backups;
+
+/// <summary>
+/// The pushed images in the repository of the cluster state, one snapshot for each. restic runs on the leader, so no
+/// worker gets that repository's secrets. One instance for each operation.
+/// </summary>
+/// <param name="self">the leader's node</param>
+internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, NodeId self, StateSnapshot state)
+{
+    private const string FileName = "image";
+    private const int BufferBytes = ResticStreamRequest.MaxDataBytes;
+
+    private readonly NodeImages _nodes = new(streams, time);
+    private readonly BackupOwners _owners = new(state.Cluster!);
+
+    /// <summary>Saves the images of the current services that this cluster has not saved yet.</summary>
+    /// <returns>a warning; empty if all are in the repository</returns>
+    public async Task<string> SaveAsync(CancellationToken ct)
+    {
+        var images = ImageCatalog.Current(state).DistinctBy(SnapshotNames.ImageTag).ToList();
+        if (images.Count == 0)
+            return "";
+        var listing = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
+        var saved = listing.Snapshots.Where(_owners.IsOwn).SelectMany(one => one.Tags).ToHashSet();
+        List<string> failures = [];
+        foreach (var image in images.Where(image => !saved.Contains(SnapshotNames.ImageTag(image))))
+            if (await SaveAsync(image, ct) is { Length: > 0 } error)
+                failures.Add($"the image {image.Split('@')[0]} is not in the backup: {error}");
+        return string.Join("; ", failures);
+    }
+
+    /// <param name="kept">the remaining snapshots of the cluster state</param>
+    /// <returns>a warning; empty on success</returns>
+    public async Task<string> PruneAsync(IEnumerable<ResticSnapshot> kept, CancellationToken ct)
+    {
+        var own = kept.Where(_owners.IsOwn).ToList();
+        if (own.Exists(one => one.Tags.Length >= ResticSnapshot.MaxTags))
+            return ""; // the listing omits some of its images
+        var result = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
+        var unneeded = result.Snapshots.Where(
+            image => _owners.IsOwn(image) && !own.Exists(one => image.Tags.All(one.Tags.Contains))).ToList();
+        if (unneeded.Count > 0)
+            result = await RunAsync(new(streams, time), new()
+            {
+                Operation = ResticOperation.Prune, Tags = SnapshotNames.OwnerTags(state.Cluster!),
+                Forget = [.. unneeded.Select(one => one.Id)],
+            }, ct);
+        return result.Error.Length == 0 ? "" : $"old images were not removed: {result.Error}";
+    }
+
+    /// <summary>Any cluster's snapshot will do, because the node verifies the image against its digest.</summary>
+    /// <returns>why the node did not get the image; empty if it did</returns>
+    public async Task<string> RestoreAsync(NodeId node, ImageStreamRequest import, CancellationToken ct)
+    {
+        var listing = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
+        var tag = SnapshotNames.ImageTag(import.Image);
+        if (listing.Snapshots.OrderBy(_owners.RankOf).LastOrDefault(one => one.Tags.Contains(tag)) is not { } snapshot)
+            return listing.Error.Length > 0 ? listing.Error : "it is in no snapshot";
+        var pipe = new Pipe();
+        var importing = ImportAsync();
+        ResticResult download;
+        try
+        {
+            var exchange = new ResticExchange(streams, time)
+            {
+                Output = (data, token) => pipe.Writer.WriteAsync(data, token).AsTask(),
+            };
+            download = await RunAsync(
+                exchange, new() { Operation = ResticOperation.RestoreStream, Snapshot = snapshot.Id }, ct);
+        }
+        finally
+        {
+            await pipe.Writer.CompleteAsync();
+            await ((Task)importing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        return download.Error.Length > 0 ? download.Error : (await importing).Error;
+
+        async Task<ImageReply> ImportAsync()
+        {
+            await using var data = pipe.Reader.AsStream();
+            return await _nodes.ImportAsync(node, import, data, ct);
+        }
+    }
+
+    private async Task<string> SaveAsync(string image, CancellationToken ct)
+    {
+        var source = ImageCatalog.Copies(state).Of(image)
+            .FirstOrDefault(copy => ImageCatalog.SkipReason(copy.Node) is null);
+        if (source is null)
+            return "no available node has it";
+        var request = new ResticStreamRequest
+        {
+            Operation = ResticOperation.BackUpStream,
+            Tags = SnapshotNames.OwnerTags(state.Cluster!).Add(SnapshotNames.ImageTag(image)),
+        };
+        var reply = await _nodes.ExportAsync(source.Node.Id, source.Image.Reference, async (transfer, token) =>
+        {
+            var exchange = new ResticExchange(streams, time)
+            {
+                Input = (sink, life) => CopyWholeAsync(transfer, sink, life),
+            };
+            return new ImageReply { Error = (await RunAsync(exchange, request, token)).Error };
+        }, ct);
+        return reply.Error;
+    }
+
+    /// <summary>Parses the transfer meanwhile, because a truncated one must not become the image's snapshot.</summary>
+    private static async Task CopyWholeAsync(Stream transfer, ResticExchange.Sink sink, CancellationToken ct)
+    {
+        var (pipe, buffer) = (new Pipe(), new byte[BufferBytes]);
+        try
+        {
+            await Task.WhenAll(ParseAsync(), CopyAsync());
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            throw BackupRunException.Conflict($"its transfer failed: {e.Message}");
+        }
+
+        async Task CopyAsync()
+        {
+            await using var parser = pipe.Writer.AsStream();
+            while (await transfer.ReadAsync(buffer, ct) is > 0 and var count)
+            {
+                await sink(buffer.AsMemory(0, count), ct);
+                await parser.WriteAsync(buffer.AsMemory(0, count), ct);
+            }
+        }
+
+        async Task ParseAsync()
+        {
+            await using var input = pipe.Reader.AsStream();
+            var header = await ImageTransfer.BeginAsync(input, ct);
+            await header.WriteArchiveAsync(input, Stream.Null, "unused:1", null, _ => { }, () => { }, ct);
+        }
+    }
+
+    private async Task<ResticResult> RunAsync(
+        ResticExchange exchange, ResticStreamRequest request, CancellationToken ct)
+    {
+        try
+        {
+            var policy = new BackupCatalog(state).PolicyOf("", "")
+                ?? throw BackupRunException.Conflict("the cluster state has no backup policy");
+            return await exchange.TryAsync(self, request with
+            {
+                Access = RepositorySecrets.Resolve(state, policy.Namespace, policy.Settings.Repository),
+                Host = SnapshotNames.ImageHost, FileName = FileName,
+                StallLimit = request.Operation == ResticOperation.List ? StepPlan.ListStallLimit : StepPlan.StallLimit,
+            }, ct);
+        }
+        catch (BackupRunException e)
+        {
+            return new ResticResult { Error = e.Message };
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Leader.Backups;
+
+/// <summary>Runs on the leader, and checks one repository at a time.</summary>
+internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
+{
+    /// <summary>After a check without a result, and between two looks at the clock.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(5);
+
+    /// <summary>Lets a series of backups end first.</summary>
+    private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(5);
+
+    private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
+
+    private readonly WatchLoop _loop = new("repository checks", context.Store, context.Time, log)
+    {
+        Debounce = Debounce,
+    };
+
+    /// <summary>By target: when a check ended without a result.</summary>
+    private readonly Dictionary<string, long> _inconclusive = new(StringComparer.Ordinal);
+
+    public Task RunAsync(CancellationToken ct) => _loop.RunAsync(StepAsync, ct);
+
+    private async Task<NextStep> StepAsync(CancellationToken ct)
+    {
+        var (state, now) = (context.Store.Current, context.Time.GetUtcNow());
+        var due = RepositoryChecks.Due(state, context.Self, now).FirstOrDefault(one =>
+            !_inconclusive.TryGetValue(one.Target, out var at) || context.Time.GetElapsedTime(at) >= Pause);
+        if (due is null)
+            return new(state.All(StoredKinds.BackupPolicies).IsEmpty ? null : Pause, Inputs.IsAffectedBy);
+        if (await CheckAsync(state, due, ct) is not { } error)
+        {
+            _inconclusive[due.Target] = context.Time.GetTimestamp();
+            return new(TimeSpan.Zero);
+        }
+        _inconclusive.Remove(due.Target);
+        var check = new RepositoryCheck { Target = due.Target, At = now, Round = due.NextRound, Error = error };
+        while (RepositoryChecks.Record(context.Store.Current, due, check) is { IsEmpty: false } changes
+            && !await _loop.TryProposeAsync(context.Proposer, changes, ct))
+            await Task.Delay(Debounce, context.Time, ct);
+        return new(TimeSpan.Zero);
+    }
+
+    /// <returns>the error, empty for an intact repository; null if the check could not be completed</returns>
+    private async Task<string?> CheckAsync(StateSnapshot state, UsedRepository repository, CancellationToken ct)
+    {
+        try
+        {
+            var policy = repository.Policy;
+            var request = new ResticStreamRequest
+            {
+                Operation = ResticOperation.Verify, Subset = RepositoryChecks.SubsetOf(repository),
+                Access = RepositorySecrets.Resolve(state, policy.Namespace, policy.Settings.Repository),
+                StallLimit = StepPlan.StallLimit,
+            };
+            var result = await new ResticExchange(context.Streams, context.Time)
+                .RunAsync(repository.Backups[0].NodeId ?? context.Self, request, ct);
+            return result.IsLocked ? null : BackupWorker.Clean(result.Error);
+        }
+        catch (Exception e) when (e is NodeStreamException or IOException or BackupRunException)
+        {
+            return null;
+        }
+    }
+}
