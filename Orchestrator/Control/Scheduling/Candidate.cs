@@ -27,12 +27,19 @@ internal sealed class Candidate
         Tie = StableHash.Of(node.Id.Value);
         Slots = SlotsIn(node.Spec.Labels, LabelNames.Slots) ?? SlotsIn(node.Description.EngineLabels, ClassicSlotsLabel)
             ?? int.MaxValue;
+        (IsDiskFull, IsUnderMemoryPressure) = (node.IsDiskFull, MemoryPressure.Of(node) is not null);
     }
 
     /// <summary>Its place in the order of node ids.</summary>
     public int Index { get; }
 
     public Node Node { get; }
+
+    /// <summary>Read from the node's labels once, because every placement asks.</summary>
+    public bool IsDiskFull { get; }
+
+    /// <inheritdoc cref="IsDiskFull"/>
+    public bool IsUnderMemoryPressure { get; }
 
     public NodeUsage Usage { get; set; }
 

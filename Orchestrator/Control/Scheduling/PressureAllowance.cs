@@ -18,7 +18,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
 
     public static NodeFilter Disk { get; } = new(
         "disk", FilterScope.Group,
-        static (group, candidate) => !candidate.Node.IsDiskFull || group.Pressure?.Admits(group, candidate) == true,
+        static (group, candidate) => !candidate.IsDiskFull || group.Pressure?.Admits(group, candidate) == true,
         static (_, count) => $"disk full on {NodeFilters.Nodes(count)}")
     {
         Wakes = WakeEvents.NodeLabels | WakeEvents.TaskPlaced,
@@ -28,7 +28,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
     public static NodeFilter Memory { get; } = new(
         "memory pressure", FilterScope.Group,
         static (group, candidate) =>
-            MemoryPressure.Of(candidate.Node) is null || group.Pressure?.Admits(group, candidate) == true,
+            !candidate.IsUnderMemoryPressure || group.Pressure?.Admits(group, candidate) == true,
         static (_, count) => $"memory pressure on {NodeFilters.Nodes(count)}")
     {
         Wakes = WakeEvents.NodeLabels | WakeEvents.TaskPlaced, // a placement may fill the last other node
@@ -68,7 +68,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
     private bool HasAlternative(SpecialNodes group)
     {
         foreach (var candidate in table.All)
-            if (MemoryPressure.Of(candidate.Node) is null && !candidate.Node.IsDiskFull
+            if (candidate is { IsUnderMemoryPressure: false, IsDiskFull: false }
                 && NodeFilters.Fixed.PassAll(group, candidate)
                 && NodeFilters.Room.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate))
                 return true;
