@@ -97,7 +97,7 @@ public sealed class ServiceNameDnsTests
         foreach (var query in new[] { "db", $"_peer._tcp.db.{Zone}" })
             Assert.That(Resolve(query, DnsMessages.Srv), Is.EqualTo($"a-0.db.{Zone}:2380"), query);
         Assert.That((Resolve($"b-0.db.{Zone}"), Resolve($"_peer._udp.db.{Zone}", DnsMessages.Srv)), Is.EqualTo((Unknown, Unknown)));
-        Assert.That((Reverse(ready), Reverse(starting)), Is.EqualTo(($"a-0.db.{Zone}", "b.1.net")));
+        Assert.That((Reverse(ready), Reverse(starting)), Is.EqualTo(($"a-0.db.{Zone}", "b-0.net")));
     }
 
     [Test]

@@ -65,6 +65,9 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
 {
     /// <summary>An attached container; <see cref="Task"/> is the id of its endpoint.</summary>
     public bool IsGuest { get; init; }
+
+    /// <summary>Null for an attached container.</summary>
+    public ServiceId? Service { get; init; }
 }
 
 /// <summary>What its runtime is told of it.</summary>

@@ -292,10 +292,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         if (task.Networks.IsEmpty)
             return wanted;
         var ready = await agent.Network.PrepareAsync(
-            new TaskNetworks(task.TaskId, task.Networks, wanted.Container.Dns), ct);
+            new TaskNetworks(task.TaskId, task.Networks, wanted.Container.Dns) { Service = task.ServiceId }, ct);
         return wanted with
         {
-            Container = HealthCheckHosts.AddTo(wanted.Container, task.ServiceName, task.Networks),
             Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntime)],
             ResolverFile = ready.ResolverFile,
         };

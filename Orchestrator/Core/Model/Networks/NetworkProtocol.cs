@@ -167,6 +167,12 @@ public sealed record RoutedService
 
     /// <summary>The task that <see cref="RoutedEndpoint.PrimaryAddress"/> leads to; null if there is none.</summary>
     [Key(11)] public TaskId? Primary { get; init; }
+
+    /// <summary>It has one replica, to which the service's names mean itself.</summary>
+    [Key(12)] public bool IsSingle { get; init; }
+
+    /// <summary>No task serves, and peers reach this one, which is starting; null if they reach none.</summary>
+    [Key(13)] public TaskId? Starting { get; init; }
 }
 
 /// <summary>A <see cref="ServiceNameRecord"/> as nodes resolve and balance it.</summary>

@@ -51,8 +51,8 @@ internal sealed record ServiceRoutes
             || WorkloadPorts.MayHaveClients(state, service) || told?.Http is { IsAuthServer: true };
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
-        if (told is not null && service is not null && isLastResort && PlannedOutages.HoldsConnections(state, service))
-            told = told with { HoldsConnections = true };
+        if (told is not null && service is not null && isLastResort)
+            told = WithoutServingTask(state, service, told);
         foreach (var task in state.TasksOf(id).Values)
         {
             if (RowOf(state, task, service, isLastResort) is not { } row)
@@ -129,6 +129,16 @@ internal sealed record ServiceRoutes
                 HttpPort = known.HttpPort > 0 ? known.HttpPort : task.HttpPort, Serves = task.Serves || isRetained,
             };
         }
+    }
+
+    /// <summary>A client waits for a planned successor, but a member may need its peers to become ready.</summary>
+    private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService row)
+    {
+        var starting = SingleReplicas.StartingTaskOf(state, service);
+        return PlannedOutages.HoldsConnections(state, service)
+            && (starting is null || MemberServices.OthersOf(state, service).IsEmpty)
+                ? row with { HoldsConnections = true }
+                : row with { Starting = starting };
     }
 
     /// <summary>A node that loses the routes to the tasks resets the requests that are still in flight.</summary>
@@ -258,6 +268,7 @@ internal sealed record ServiceRoutes
             BySource = ServiceOptions.BalanceBySource.Of(service.Spec),
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
+            IsSingle = SingleReplicas.IsSingle(state, service),
             Http = HttpServices.Of(state, served),
             Policy = NetworkPolicies.Of(state, service),
             Primary = service.PrimaryAddresses.IsEmpty ? null : Primaries.Of(state, service.Id)?.Id,

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <param name="Networks">in search order; empty for an unknown sender</param>
 internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, ClientNamespace? Namespace)
 {
-    /// <summary>Null unless the sender is a task in a stack or with a subdomain.</summary>
+    /// <summary>Null unless some names have a meaning of their own for the sender.</summary>
     internal DnsCaller? Caller { get; init; }
 
     /// <summary>Queries can carry data out of an internal network. An unknown sender may be on one.</summary>

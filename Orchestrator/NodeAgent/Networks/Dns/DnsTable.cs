@@ -15,7 +15,7 @@ public sealed record DnsTable
     /// <summary>By address: askers for which the host's name servers are not the upstream servers.</summary>
     public Dictionary<string, DnsClient> Clients { get; set; } = [];
 
-    /// <summary>By address: tasks that are in a stack or have a subdomain.</summary>
+    /// <summary>By address: tasks for which some names have a meaning of their own.</summary>
     public Dictionary<string, DnsCaller> Callers { get; set; } = [];
 
     /// <summary>By a network's number.</summary>
@@ -62,7 +62,11 @@ public sealed record NamedNetwork
 
 /// <param name="Stack">empty outside of stacks</param>
 /// <param name="Self">null without a subdomain</param>
-public sealed record DnsCaller(string Stack, DnsSelf? Self);
+public sealed record DnsCaller(string Stack, DnsSelf? Self, DnsOwnService? Service = null);
+
+/// <summary>What the names of its own service mean to a task, instead of the ready tasks.</summary>
+/// <param name="Addresses">by the network's name</param>
+public sealed record DnsOwnService(string Id, Dictionary<string, NamedAddresses> Addresses);
 
 /// <summary>A task's own full name, which it resolves whether it is ready or not.</summary>
 /// <param name="Name"><c>HOST.SUBDOMAIN.NAMESPACE</c></param>
@@ -87,7 +91,16 @@ public sealed record DnsPort(string Label, int Number);
 /// <param name="IsTask">the name of one task: what its address is called</param>
 /// <param name="IsService">the name or an alias of a service, which also resolves with its namespace</param>
 public sealed record NamedAddresses(
-    string[] V4, string[] V6, bool IsVirtual = false, bool IsTask = false, bool IsService = false);
+    string[] V4, string[] V6, bool IsVirtual = false, bool IsTask = false, bool IsService = false)
+{
+    /// <summary>The id of the only service with this name or alias; null for other names.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Owner { get; init; }
+
+    /// <summary>For a task's name: its <c>--hostname</c>, which reverse lookups prefer.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Hostname { get; init; }
+}
 
 [JsonSerializable(typeof(DnsTable))]
 internal sealed partial class NameTableJson : JsonSerializerContext;

@@ -28,13 +28,19 @@ internal static class DnsTables
         var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.ForeignDriver.Length > 0),
             task.IsGuest));
+        var ownServices = new OwnServices(view, carried);
         foreach (var task in joining)
-            AddAsker(
-                task.Networks.Select(joined => new NetworkAddress
+        {
+            NetworkAddress[] addresses =
+            [
+                .. task.Networks.Select(joined => new NetworkAddress
                 {
                     Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
                 }),
-                stack: "", space: null, task.IsGuest, prepared[task.Task]);
+            ];
+            AddAsker(addresses, stack: "", space: null, task.IsGuest, prepared[task.Task]);
+            SetCaller(addresses, new("", null, ownServices.Of(task.Service, addresses)));
+        }
 
         // The managers' rows come last: a task that has ended is still among the joining, and its address is reused.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
@@ -43,12 +49,19 @@ internal static class DnsTables
             AddAsker(
                 task.Addresses, stack, task.Namespace, task.IsGuest,
                 prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsGuest));
-            var caller = new DnsCaller(backends is null ? "" : stack, SelfOf(task, carried));
-            if (caller is not { Stack: "", Self: null })
-                foreach (var text in task.Addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
-                    table.Callers[text] = caller;
+            var own = ownServices.Of(task.Service, [.. task.Addresses]);
+            SetCaller(task.Addresses, new(backends is null ? "" : stack, SelfOf(task, carried), own));
         }
         return table;
+
+        void SetCaller(IEnumerable<NetworkAddress> addresses, DnsCaller caller)
+        {
+            foreach (var text in addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
+                if (caller is { Stack: "", Self: null, Service: null })
+                    table.Callers.Remove(text);
+                else
+                    table.Callers[text] = caller;
+        }
 
         void AddAsker(
             IEnumerable<NetworkAddress> addresses, string stack, string? space, bool isGuest, DnsClient? client)
@@ -98,7 +111,8 @@ internal static class DnsTables
             .ToArray();
         foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsGuest).OrderBy(pair => Rank(pair.Task)))
         {
-            names.TryAdd(task.Name.ToLowerInvariant(), Named([address!], network, isTask: true));
+            var named = Named([address!], network, isTask: true) with { Hostname = HostnameOf(task) };
+            names.TryAdd(task.Name.ToLowerInvariant(), named);
 
             // What a template calls it, {{.Task.Name}}, and the engine its container.
             names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Named([address!], network));
@@ -110,7 +124,8 @@ internal static class DnsTables
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
             {
                 var own = byService[service.Id]
-                    .Where(pair => pair.Task.Serves || (service.PublishesNotReady && pair.Task.IsWanted))
+                    .Where(pair => pair.Task.Serves || pair.Task.Id == service.Starting
+                        || (service.PublishesNotReady && pair.Task.IsWanted))
                     .Select(pair => pair.Address!).ToArray();
                 var isVirtual = endpoint.Address.Length > 0;
                 var isIdle = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
@@ -124,7 +139,7 @@ internal static class DnsTables
                 foreach (var name in endpoint.Aliases.Prepend(service.Name)
                     .Select(name => name.ToLowerInvariant()).Distinct())
                 {
-                    Add(name, addresses with { IsService = true });
+                    Add(name, addresses with { IsService = true, Owner = service.Id.Value });
                     if (isIdle)
                         idle.Add((name, virtualIp));
                     Add($"tasks.{name}", Named(own, network));
@@ -154,7 +169,8 @@ internal static class DnsTables
         // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
         foreach (var unserved in idle.ToLookup(entry => entry.Name, entry => entry.Address))
             if (names[unserved.Key] is { V4: [], V6: [] } empty)
-                names[unserved.Key] = Named(unserved, network, empty.IsVirtual) with { IsService = true };
+                names[unserved.Key] =
+                    Named(unserved, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
         return names;
 
         // Services and attached containers may share an alias. Its addresses then change with their tasks.
@@ -165,6 +181,13 @@ internal static class DnsTables
                     IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
                 : addresses;
     }
+
+    /// <summary>The aliases are the short container id, and then the host name, which for a pod defaults to its id.
+    /// </summary>
+    private static string? HostnameOf(RoutedTask task) => task.Aliases is [.., var name] && name != task.Id.Value
+        && (task.Aliases.Length > 1 || name.Length != 12 || !name.All(char.IsAsciiHexDigitLower))
+            ? name.ToLowerInvariant()
+            : null;
 
     /// <summary>Of tasks with one name, such as a task and its replacement, the lowest rank is meant.</summary>
     internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsWanted ? 1 : 2;

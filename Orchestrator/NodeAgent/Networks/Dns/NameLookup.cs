@@ -55,7 +55,8 @@ internal static class NameLookup
             from network in origin.Networks
             from named in network.Names
             where named.Value.IsTask && Has(named.Value)
-            select $"{named.Key}.{network.Name}").FirstOrDefault();
+            let host = named.Value.Hostname
+            select host?.Contains('.') == true ? host : $"{host ?? named.Key}.{network.Name}").FirstOrDefault();
 
         bool Has(NamedAddresses addresses) => addresses.V4.Contains(text) || addresses.V6.Contains(text);
     }
@@ -68,7 +69,10 @@ internal static class NameLookup
     /// <summary>A service name hides a service, but its hosts do not hide names such as <c>tasks.web</c>.</summary>
     private static FoundName? Plain(DnsOrigin origin, NamedNetwork network, string name)
     {
-        var ordinary = network.Names.TryGetValue(name, out var named) ? new FoundName(named) : null;
+        var named = network.Names.GetValueOrDefault(name);
+        if (origin.Caller?.Service is { } own && named?.Owner == own.Id)
+            named = own.Addresses.GetValueOrDefault(network.Name, named);
+        var ordinary = named is null ? null : new FoundName(named);
         if (network.Namespace is not { } space || (ordinary is not null && name.Contains('.')))
             return ordinary;
         return Self(origin, $"{name}.{space}") ?? OfServiceName(origin, network, name, space) ?? ordinary;

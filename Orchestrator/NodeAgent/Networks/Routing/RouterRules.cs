@@ -25,6 +25,8 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <para>A packet that comes late or out of its window belongs to no connection for the kernel (<c>invalid</c>), so its
 /// addresses stay untranslated, and its receiver would answer a stranger's packet with a reset, which ends the very
 /// connection. It is dropped: what was in it is sent again.</para>
+/// <para>The router forwards a packet from the host on its last hop, so a task gets what a plain container would get.
+/// A cloud's metadata service sends its tokens with a hop limit of 2.</para>
 /// </remarks>
 internal static class RouterRules
 {
@@ -80,6 +82,8 @@ internal static class RouterRules
         table inet sn {
           chain apart { type filter hook prerouting priority raw;
             iifname "vx0" ether saddr & ff:ff:ff:ff:00:00 == 02:73:6e:80:00:00 ct original zone set @ll,80,16
+            iifname "up0" ip ttl 1 ip ttl set 2
+            iifname "up0" ip6 hoplimit 1 ip6 hoplimit set 2
           }
           chain guard { type filter hook prerouting priority mangle;
             ct state established,related ct mark 0 accept

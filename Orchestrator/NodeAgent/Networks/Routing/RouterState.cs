@@ -42,8 +42,10 @@ internal sealed record RouterState(
         var serving = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
         foreach (var service in view.Services.Values)
         {
+            var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
+            var backends = starting is null ? serving[service.Id] : serving[service.Id].DefaultIfEmpty(starting);
             foreach (var endpoint in service.Endpoints.Where(endpoint => carried.ContainsKey(endpoint.Network)))
-                state.AddVirtual(service, endpoint, serving[service.Id], view.Self, mesh ?? MeshDiversion.None);
+                state.AddVirtual(service, endpoint, backends, view.Self, mesh ?? MeshDiversion.None);
             foreach (var port in service.Ports.Where(port => port.Published > 0))
                 state.AddPublished(service, port, serving[service.Id], view.Self);
         }
