@@ -188,9 +188,9 @@ public sealed class BuiltImageTests
             ReadFile = path => path == "/compose.yaml"
                 ? Encoding.UTF8.GetBytes($"services: {{ web: {{ {service} }} }}")
                 : throw new FileNotFoundException(),
-            RunDocker = async (arguments, output, ct) =>
+            RunDocker = async (call, output, ct) =>
             {
-                if (arguments is ["save", var tag])
+                if (call.Arguments is ["save", var tag])
                     await output.WriteAsync(ImageArchives.Legacy(tag, [ImageArchives.Layer("owner", space)]), ct);
                 return 0;
             },

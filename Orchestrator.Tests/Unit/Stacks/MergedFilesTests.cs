@@ -43,6 +43,20 @@ public sealed class MergedFilesTests
         ["/shop/base/more.env"] = "B=2",
     };
 
+    [Test]
+    public void The_including_file_adds_settings_and_takes_variables_from_the_named_files()
+    {
+        const string Own = "include: [db/compose.yml]\nservices: { db: { environment: [SUM=$A$B] } }";
+        var plan = StackPlanner.Plan(new ComposeInput
+        {
+            Name = "shop", Files = ["own.yml"], EnvironmentFiles = ["base/app.env", "base/more.env"], Folder = "/shop", Home = "/h",
+            Variable = _ => null,
+            ReadFile = path => (path == "/shop/own.yml" ? Own : Files.GetValueOrDefault(path)) is { } text ? Encoding.UTF8.GetBytes(text) : null,
+        });
+        var container = plan.Services.Single().Spec.TaskTemplate!.ContainerSpec!;
+        Assert.That((container.Env!.Single(), container.Mounts![0].Source), Is.EqualTo(("SUM=12", "/shop/db/data")));
+    }
+
     [TestCase("include: [{ path: db/compose.yml, envfile: x }]\nservices: { web: { image: a } }", "include.envfile")]
     [TestCase("services: { a: { image: a }, web: { extends: { service: a, files: base/base.yml } } }", "extends.files")]
     public void An_unknown_key_of_include_or_extends_gets_a_warning(string compose, string key)

@@ -21,12 +21,28 @@ public sealed class ServiceBuildTests
         Is.EqualTo("--tag=shop_web:latest --target=app -- /project/web"));
 
     [TestCase("web: { build: { contxt: . } }", "unknown key")]
-    [TestCase("web: { build: { secrets: [key] } }", "secrets: not supported")]
+    [TestCase("web: { build: { secrets: [key] } }", "is not a top-level secret")]
     [TestCase("web: { build: { platforms: [linux/amd64, linux/arm64] } }", "one platform")]
     [TestCase("web: { image: /bin/sleep, build: . }", "needs a name without a digest")]
     [TestCase("a: { image: app, build: a }, b: { image: app, build: b }", "another service builds app:latest differently")]
     public void A_build_that_cannot_be_done_as_written_is_an_error(string services, string error) =>
         Assert.That(() => Plan(builds: true, services), Throws.TypeOf<ComposeException>().With.Message.Contains(error));
+
+    [Test]
+    public void A_build_secret_reaches_neither_the_command_line_nor_the_cluster()
+    {
+        var plan = StackPlanner.Plan(new ComposeInput
+        {
+            Name = "shop", Files = ["c.yml"], Folder = "/p", Home = "/", Builds = true, Variable = name => name == "TOKEN" ? "hidden" : null,
+            ReadFile = path => path == "/p/.env" ? null : [.. """
+                services: { web: { build: { secrets: [token, { source: key, target: npm }] } } }
+                secrets: { token: { environment: TOKEN }, key: { file: "a,b" } }
+                """u8],
+        });
+        Assert.That(ArgumentsOf(plan), Does.Contain("--secret=id=token,env=SWARMNET_BUILD_SECRET_0 --secret=id=npm,\"src=/p/a,b\""));
+        Assert.That(plan.Services.Single().Build!.Variables.Values, Is.EqualTo(["hidden"]));
+        Assert.That(plan.Secrets, Is.Empty);
+    }
 
     [Test]
     public void Without_the_flag_a_build_section_is_a_warning()

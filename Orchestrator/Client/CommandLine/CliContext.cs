@@ -55,7 +55,7 @@ public sealed record CliContext
         throw new CliException(ExitCode.Failed, "this command is not allowed to write files or use the local Docker");
 
     /// <inheritdoc cref="LocalDocker.RunAsync"/>
-    internal Func<IReadOnlyList<string>, Stream, CancellationToken, Task<int>> RunDocker { get; init; } = (_, _, _) =>
+    internal Func<DockerCall, Stream, CancellationToken, Task<int>> RunDocker { get; init; } = (_, _, _) =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: docker");
 
     /// <summary>Runs ssh with these arguments, and returns its standard input and output.</summary>

@@ -8,17 +8,20 @@ internal static class LocalDocker
 {
     /// <param name="output">receives the standard output; standard error goes to the user</param>
     /// <returns>the exit code</returns>
-    public static async Task<int> RunAsync(IReadOnlyList<string> arguments, Stream output, CancellationToken ct)
+    public static async Task<int> RunAsync(DockerCall call, Stream output, CancellationToken ct)
     {
-        using var process = Start(arguments);
+        using var process = Start(call);
         return await process.RunAsync("", token => process.Output.BaseStream.CopyToAsync(output, token), ct);
     }
 
-    private static ChildProcess Start(IReadOnlyList<string> arguments)
+    private static ChildProcess Start(DockerCall call)
     {
         try
         {
-            return ChildProcess.Start(ChildProcess.Piped("docker", arguments, inheritsErrors: true));
+            var start = ChildProcess.Piped("docker", call.Arguments, inheritsErrors: true);
+            foreach (var (name, value) in call.Variables ?? [])
+                start.Environment[name] = value;
+            return ChildProcess.Start(start);
         }
         catch (Win32Exception e)
         {
@@ -28,3 +31,6 @@ internal static class LocalDocker
         }
     }
 }
+
+/// <param name="Variables">added to the environment</param>
+internal sealed record DockerCall(string[] Arguments, IEnumerable<KeyValuePair<string, string>>? Variables = null);

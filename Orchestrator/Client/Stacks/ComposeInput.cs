@@ -13,6 +13,9 @@ public sealed record ComposeInput
     /// </summary>
     public ImmutableArray<string> Profiles { get; init; } = [];
 
+    /// <summary>They replace <c>.env</c>, and later ones win.</summary>
+    public ImmutableArray<string> EnvironmentFiles { get; init; } = [];
+
     /// <summary>The images of services with a <c>build</c> section will be built.</summary>
     public bool Builds { get; init; }
 

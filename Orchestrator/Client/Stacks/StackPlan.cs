@@ -53,7 +53,11 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlac
 
 /// <param name="Image"><c>name:tag</c></param>
 /// <param name="Arguments">of <c>docker build</c></param>
-public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments);
+public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments)
+{
+    /// <summary>For the environment of <c>docker build</c>: the values of secrets.</summary>
+    public IReadOnlyDictionary<string, string> Variables { get; init; } = ImmutableDictionary<string, string>.Empty;
+}
 
 /// <param name="Request">null: others made it, and it must be there</param>
 public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, ComposePlace Place)

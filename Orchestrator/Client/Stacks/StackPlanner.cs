@@ -6,6 +6,8 @@ namespace Orchestrator.Client.Stacks;
 /// <summary>Compose files to requests of the API. Nothing is asked of the cluster, and nothing is changed.</summary>
 public static class StackPlanner
 {
+    public const string FileVariable = "COMPOSE_FILE";
+
     private const string ProfilesVariable = "COMPOSE_PROFILES";
     private const string NameVariable = "COMPOSE_PROJECT_NAME";
 
@@ -31,6 +33,17 @@ public static class StackPlanner
         var folder = files.Files[0].Folder == input.Folder ? input.Folder : "";
         return problems.HasErrors ? throw new ComposeException(problems.All)
             : YamlWriter.Write(new FullPaths(folder).Write(merged), dollarsAreText: !variablesStay);
+    }
+
+    /// <returns>the files that <c>COMPOSE_FILE</c> names, in the environment or the present folder's <c>.env</c>
+    /// </returns>
+    public static string[] FilesOfVariable(ComposeInput input)
+    {
+        // The problems of .env are reported when the project is read.
+        var inFolder = input with { Files = ["compose.yaml"] };
+        var variables = StackFiles.Of(inFolder, new ProblemList(), variablesStay: false).Reading.Variables;
+        var separator = variables.Find("COMPOSE_PATH_SEPARATOR") is { Length: > 0 } text ? text : ":";
+        return (variables.Find(FileVariable) ?? "").Split(separator, StringSplitOptions.RemoveEmptyEntries);
     }
 
     private static StackPlan Plan(Section root, ComposeInput input, StackReading reading)
@@ -86,8 +99,10 @@ public static class StackPlanner
             if (paths.IsEmpty)
                 throw problems.Fatal(given, "no Compose file is specified");
             var named = new Dictionary<string, string?> { [NameVariable] = input.Name };
-            var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }
-                .Within([Path.Join(folder, ProjectVariables.DefaultFile)], given, sources, problems);
+            var own = input.EnvironmentFiles.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
+            var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }.Within(
+                own.IsEmpty ? [Path.Join(folder, ProjectVariables.DefaultFile)] : own, given, sources, problems,
+                areNeeded: !own.IsEmpty);
             return new StackFiles(
                 [.. paths.Select(path => sources.Describe(path, folder))], new StackReading(sources, variables),
                 problems);

@@ -21,7 +21,7 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
         $"the output of docker save {tag}",
         () => SpoolAsync(run, async file =>
         {
-            if (await run.Context.RunDocker(["save", tag], file, ct) != 0)
+            if (await run.Context.RunDocker(new(["save", tag]), file, ct) != 0)
                 throw new CliException(
                     ExitCode.Failed, $"cannot read {tag} from the local Docker engine", null,
                     "Check the name with docker images, or push an archive with --input FILE.");

@@ -198,7 +198,7 @@ internal sealed class AddPlanner(
         var all = string.Join(", ", facts.Addresses.Select(own => own.ToString()).DefaultIfEmpty("none"));
         problems.Add($"The host has {(matching.Count == 0 ? "no address" : "several addresses")}"
             + (advertise is null ? "" : $" for {advertise}")
-            + $". Choose one with --advertise-addr SUBNET. Its addresses: {all}");
+            + $". Choose one with --advertise-addr SUBNET or INTERFACE. Its addresses: {all}");
         return null;
     }
 

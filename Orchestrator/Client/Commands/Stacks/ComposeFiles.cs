@@ -8,6 +8,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class ComposeFiles
 {
     public const string Profiles = "--profile";
+    public const string EnvironmentFiles = "--env-file";
 
     private const string Files = "--compose-file";
 
@@ -22,13 +23,22 @@ internal static class ComposeFiles
     public static Option ProfileFlag => Flag.List(
         Profiles, "Enable the services of a Compose profile; '*' enables all profiles", "profile");
 
-    public static InputFiles Of(Invocation run) => new(run.Context, run.List(Files));
+    public static Option EnvironmentFlag => Flag.List(
+        EnvironmentFiles, "File with the variables of the Compose files, instead of .env", "file");
+
+    public static InputFiles Of(Invocation run)
+    {
+        var files = new InputFiles(run.Context, run.List(Files));
+        return run.List(EnvironmentFiles).Count > 0 && ManifestFiles.AreNamed(files)
+            ? throw CliException.Usage($"{EnvironmentFiles} applies only to Compose files, not to manifests")
+            : files;
+    }
 
     /// <summary>Warnings are told, and all errors together thrown.</summary>
     public static async Task<StackPlan> PlanAsync(
         Invocation run, InputFiles files, string stack, bool builds, CancellationToken ct)
     {
-        var input = InputOf(files, stack) with { Profiles = [.. run.List(Profiles)], Builds = builds };
+        var input = InputOf(run, files, stack) with { Profiles = [.. run.List(Profiles)], Builds = builds };
         try
         {
             var plan = await DeployedBuilds.PlanAsync(run, input, ct);
@@ -43,7 +53,7 @@ internal static class ComposeFiles
 
     /// <inheritdoc cref="StackPlanner.Merge"/>
     public static string Merge(Invocation run, InputFiles files, bool variablesStay) =>
-        Read(run, () => StackPlanner.Merge(InputOf(files, stack: ""), variablesStay), areManifests: false);
+        Read(run, () => StackPlanner.Merge(InputOf(run, files, stack: ""), variablesStay), areManifests: false);
 
     public static void Tell(Invocation run, IEnumerable<ComposeProblem> warnings)
     {
@@ -76,8 +86,26 @@ internal static class ComposeFiles
         return Refusal(ExitCode.Usage, [.. failure.Problems.Where(problem => problem.IsError)], areManifests);
     }
 
-    private static ComposeInput InputOf(InputFiles files, string stack) =>
-        files.ToInput(stack, files.Named.Count > 0 ? files.Named : [FindUsual(files)]);
+    private static ComposeInput InputOf(Invocation run, InputFiles files, string stack)
+    {
+        var input = files.ToInput(stack, files.Named) with { EnvironmentFiles = [.. run.List(EnvironmentFiles)] };
+        return input.Files.IsEmpty ? input with { Files = [.. DefaultFiles(files, input)] } : input;
+    }
+
+    /// <summary>Released scripts rely on the standard name, while the variable may select a developer's files.
+    /// </summary>
+    private static string[] DefaultFiles(InputFiles files, ComposeInput input)
+    {
+        var selected = StackPlanner.FilesOfVariable(input);
+        if (selected.Length > 0 && !Array.Exists(Usual, name => IsThere(files, files.FullPath(name))))
+            return selected;
+        var usual = FindUsual(files);
+        if (selected.Length > 0 && !selected.Select(files.FullPath).SequenceEqual([files.FullPath(usual)]))
+            files.Context.Error.WriteLine($"{usual}: warning: only this file is read, although Docker Compose would "
+                + $"follow {StackPlanner.FileVariable}. To do so, add -c {string.Join(" -c ", selected)}; to read only "
+                + $"this file, add -c {usual}");
+        return [usual];
+    }
 
     private static string FindUsual(InputFiles files)
     {

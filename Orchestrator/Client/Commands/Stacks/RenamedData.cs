@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -10,6 +11,8 @@ internal static class RenamedData
     /// <exception cref="CliException">a service would run twice on the same data, which corrupts a database</exception>
     public static List<string> Check(StackPlan plan, StackState state, StackSteps steps)
     {
+        foreach (var step in steps.Services)
+            RequireSamePaths(step);
         var warnings = steps.Services.SelectMany(AbandonedVolumes).ToList();
         var leftovers = (
             from service in steps.Pruning(plan, state).Removed.ExceptBy(steps.Removed.Select(IdOf), IdOf)
@@ -35,6 +38,30 @@ internal static class RenamedData
         return warnings;
 
         static string IdOf(ServiceDto service) => service.Id;
+    }
+
+    /// <summary>A path's volume is named from the Compose file's folder, so a moved file would get an empty one.
+    /// </summary>
+    private static void RequireSamePaths(ServiceStep step)
+    {
+        foreach (var old in step.Before?.Spec.Mounts() ?? [])
+        {
+            var moved = step.Wanted.Mounts().FirstOrDefault(
+                mount => mount.Target == old.Target && EndOf(mount) is { } end && end == EndOf(old));
+            if (moved is null || old.ReadOnly || step.Wanted.Mounts().Any(mount => mount.Source == old.Source))
+                continue;
+            throw new CliException(
+                ExitCode.Conflict,
+                $"service {step.Name} would leave its data in volume {old.Source}, and mount {moved.Source} at "
+                + $"{moved.Target}, so nothing was sent", null,
+                $"If you moved the Compose file, mount a volume with \"external: true\" and \"name: {old.Source}\" "
+                + $"there. To start without the data, first run: swarmnet service rm {step.Name}");
+        }
+
+        static string? EndOf(MountDto mount) =>
+            mount.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is { } name
+                ? string.Join('/', name.Split('/').SkipWhile(part => part is "." or ".."))
+                : null;
     }
 
     private static IEnumerable<string> AbandonedVolumes(ServiceStep step) =>

@@ -84,21 +84,21 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
         }
         finally
         {
-            await run.Context.RunDocker(["rmi", "--no-prune", tag], Stream.Null, CancellationToken.None);
+            await run.Context.RunDocker(new(["rmi", "--no-prune", tag]), Stream.Null, CancellationToken.None);
         }
 
         async Task RunAsync(string[] flags)
         {
             string[] quiet = run.IsOn("--quiet") ? ["--quiet"] : [];
             string[] arguments = ["build", .. quiet, .. flags, $"--tag={tag}", .. build.Arguments];
-            if (await run.Context.RunDocker(arguments, output, ct) != 0)
+            if (await run.Context.RunDocker(new(arguments, build.Variables), output, ct) != 0)
                 throw new CliException(ExitCode.Failed, $"building service {service} failed, so nothing was deployed");
         }
 
         async Task<bool> IsInEngineAsync()
         {
             using var ids = new MemoryStream();
-            return await run.Context.RunDocker(["images", "--quiet", tag], ids, ct) == 0 && ids.Length > 0;
+            return await run.Context.RunDocker(new(["images", "--quiet", tag]), ids, ct) == 0 && ids.Length > 0;
         }
     }
 

@@ -13,7 +13,7 @@ internal static class StackConfig
         Run)
     {
         Examples = ["swarmnet stack config -c compose.yml -c production.yml", "swarmnet stack config -c manifests/"],
-        Flags = [ComposeFiles.FileFlag, Flag.Switch(Raw, "Do not interpolate variables")],
+        Flags = [ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, Flag.Switch(Raw, "Do not interpolate variables")],
     };
 
     private static Task<int> Run(Invocation run, CancellationToken ct)

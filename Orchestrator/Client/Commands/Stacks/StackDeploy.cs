@@ -27,7 +27,8 @@ internal static class StackDeploy
         Completes = StackNames.Kind,
         Flags =
         [
-            ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags(),
+            ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,
+            .. StackImages.Flags(),
             .. ConvergenceOptions.Flags(),
             Flag.Switch(StackBuild.FlagName, "Build images with the local Docker and push them to the nodes first"),
             Flag.Switch(OnlyTell, "Show the changes without applying them; exit code 7 if there are changes"),
@@ -42,7 +43,11 @@ internal static class StackDeploy
         MinArguments = 1,
         MaxArguments = 1,
         Completes = StackNames.Kind,
-        Flags = [ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags()],
+        Flags =
+        [
+            ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,
+            .. StackImages.Flags(),
+        ],
     };
 
     private static System.CommandLine.Option PruneFlag => Flag.Switch(

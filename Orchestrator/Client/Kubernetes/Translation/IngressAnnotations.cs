@@ -8,6 +8,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 internal static class IngressAnnotations
 {
     public const string RewriteTarget = Nginx + "rewrite-target";
+    public const string UseRegex = Nginx + "use-regex";
     public const string AuthUrl = Nginx + "auth-url";
 
     private const string Nginx = "nginx.ingress.kubernetes.io/";

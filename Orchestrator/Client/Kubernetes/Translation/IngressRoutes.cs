@@ -96,7 +96,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         void AddRoute(string host, string prefix, bool isStripped, Field field, Field backend)
         {
             if (prefix is [not '/', ..] || (host + prefix).AsSpan().ContainsAny(",=\n")
-                || GatewayOptions.Domains.Validate(host + prefix) is not null)
+                || GatewayOptions.Domains.Validate(host + prefix) is not null
+                || (prefix.AsSpan().ContainsAny("+()$") && ingress.Annotations[IngressAnnotations.UseRegex].Exists))
                 field.Error($"\"{Shown.Short(host + prefix)}\" is not a host with a plain path prefix: regular "
                     + "expressions are not supported");
             else if (Resolve(backend["service"]) is var (workload, port))

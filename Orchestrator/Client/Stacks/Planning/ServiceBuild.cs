@@ -10,7 +10,7 @@ internal static class ServiceBuild
 
     private static readonly string[] Unsupported =
     [
-        "dockerfile_inline", "entitlements", "isolation", "privileged", "provenance", "sbom", "secrets", "ulimits",
+        "dockerfile_inline", "entitlements", "isolation", "privileged", "provenance", "sbom", "ulimits",
     ];
 
     /// <returns>null if the service has no such section, or the stack is deployed without building</returns>
@@ -33,8 +33,11 @@ internal static class ServiceBuild
         if (service.Of(ShortForms.Build(value), service.At(Key)) is not { } build)
             return null;
         var context = PathOf(build.Text("context") ?? ".", build.PlaceOf("context"), stack);
-        var planned = new PlannedBuild(
-            image, [$"--tag={image}", .. Options(build, context, service.Text("platform"), stack), "--", context]);
+        var (options, secrets) = (Options(build, context, service.Text("platform"), stack), new BuildSecrets(stack));
+        var planned = new PlannedBuild(image, [$"--tag={image}", .. options, .. secrets.Flags(build), "--", context])
+        {
+            Variables = secrets.Variables,
+        };
         build.Close();
         if (!stack.BuiltImages.TryAdd(image, planned)
             && !stack.BuiltImages[image].Arguments.SequenceEqual(planned.Arguments))

@@ -12,6 +12,8 @@ internal sealed class StackContents
 
     private readonly SortedDictionary<string, PlannedFile> _known = new(StringComparer.Ordinal);
     private readonly HashSet<string> _used = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _usedInBuilds = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _paths = new(StringComparer.Ordinal);
     private readonly string _kind;
     private readonly StackReading _reading;
 
@@ -33,8 +35,9 @@ internal sealed class StackContents
     /// <summary>Those that the stack makes, and those of others that a service has. Each name is there once.</summary>
     public ImmutableArray<PlannedFile> Wanted =>
     [
-        .. _known.Where(pair => pair.Value.Request is not null || _used.Contains(pair.Key)).Select(pair => pair.Value)
-            .DistinctBy(file => file.Name),
+        .. _known.Where(pair => _used.Contains(pair.Key)
+                || (pair.Value.Request is not null && !_usedInBuilds.Contains(pair.Key)))
+            .Select(pair => pair.Value).DistinctBy(file => file.Name),
     ];
 
     /// <summary>What a service has of them, by name.</summary>
@@ -58,6 +61,16 @@ internal sealed class StackContents
             return key;
         _used.Add(key);
         return content.Name;
+    }
+
+    /// <summary>A secret that only builds use is not sent to the cluster.</summary>
+    /// <returns>null if this host lacks its content; the path is null unless that is a file</returns>
+    public (string? Path, ReadOnlyMemory<byte> Data)? UseInBuild(string key)
+    {
+        if (_known.GetValueOrDefault(key)?.Request is not { Driver: null, Data: { } data })
+            return null;
+        _usedInBuilds.Add(key);
+        return (_paths.GetValueOrDefault(key), data);
     }
 
     private static void Add(List<NamedFile> references, NamedFile? reference)
@@ -101,7 +114,7 @@ internal sealed class StackContents
         {
             Name = content.Text("name") ?? marks.NameOf(key),
             Labels = marks.Label(content.Map("labels")),
-            Data = Data(content, hasDriver: driver is not null),
+            Data = Data(key, content, hasDriver: driver is not null),
             Driver = driver,
             Templating = content.Text("template_driver") is { } templating ? new DriverDto { Name = templating } : null,
         };
@@ -113,7 +126,7 @@ internal sealed class StackContents
         return new PlannedFile(request.Name, request, content.Place);
     }
 
-    private byte[] Data(Section content, bool hasDriver)
+    private byte[] Data(string key, Section content, bool hasDriver)
     {
         var file = content.Text("file");
         var variable = content.Text("environment");
@@ -127,7 +140,7 @@ internal sealed class StackContents
         }
         if (hasDriver)
             return [];
-        var data = file is not null ? ReadFile(content, file)
+        var data = file is not null ? ReadFile(key, content, file)
             : (text ?? ValueOf(content, variable!)) is { } value ? Encoding.UTF8.GetBytes(value) : null;
         var limit = _kind == Secrets ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         if (data?.Length >= limit)
@@ -148,10 +161,10 @@ internal sealed class StackContents
     }
 
     /// <returns>null when it cannot be read, which is said</returns>
-    private byte[]? ReadFile(Section content, string file)
+    private byte[]? ReadFile(string key, Section content, string file)
     {
         var place = content.PlaceOf("file");
-        var path = _reading.Sources.FullPath(file, place.Source.Folder);
+        var path = _paths[key] = _reading.Sources.FullPath(file, place.Source.Folder);
         return _reading.Sources.Read(path, place, most: int.MaxValue);
     }
 }

@@ -40,7 +40,7 @@ internal sealed class ProjectReader
             model = model is null ? next : FileMerge.Merge(model, next);
         }
         model = WithExtensions(model!);
-        return included.Aggregate(model, Join);
+        return included.Count == 0 ? model : Override(included.Aggregate(Join), model);
     }
 
     private YamlMap? ReadFile(ComposeFile file, ComposePlace named)
@@ -85,7 +85,17 @@ internal sealed class ProjectReader
     private static IEnumerable<string> Texts(YamlValue? value) =>
         value is null ? [] : ShortForms.List(value).Items.OfType<YamlText>().Select(text => text.Text);
 
-    /// <summary>Nothing of the including files is changed by others: that would be hard to find.</summary>
+    /// <summary>As in Docker Compose, the including files may add settings to the included objects.</summary>
+    private static YamlMap Override(YamlMap included, YamlMap model)
+    {
+        foreach (var section in included.Entries)
+            if (section.Value is YamlMap below && !Interpolation.IsUnread(section.Key))
+                model = model.With(section.Key,
+                    model.Find(section.Key) is YamlMap above ? FileMerge.Merge(below, above, section.Key) : below);
+        return model;
+    }
+
+    /// <summary>No included file changes the objects of another one: that would be hard to find.</summary>
     private YamlMap Join(YamlMap model, YamlMap included)
     {
         foreach (var section in included.Entries)

@@ -10,14 +10,16 @@ internal sealed class ProjectVariables(Func<string, string?> outside, IReadOnlyD
 
     public string? Find(string name) => outside(name) ?? own.GetValueOrDefault(name);
 
-    /// <param name="files">full paths; those that are not there give nothing</param>
+    /// <param name="files">full paths</param>
     /// <param name="named">where they are asked for</param>
+    /// <param name="areNeeded">a missing file is an error</param>
     public ProjectVariables Within(
-        ImmutableArray<string> files, ComposePlace named, SourceFiles sources, ProblemList problems)
+        ImmutableArray<string> files, ComposePlace named, SourceFiles sources, ProblemList problems,
+        bool areNeeded = false)
     {
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var path in files)
-            if (sources.ReadText(path, named, isNeeded: false) is { } text)
+            if (sources.ReadText(path, named, areNeeded) is { } text)
                 foreach (var (name, value) in EnvironmentFile.Read(
                     text, sources.Describe(path), other => Find(other) ?? values.GetValueOrDefault(other), problems))
                     values[name] = value;

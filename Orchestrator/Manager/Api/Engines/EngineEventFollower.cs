@@ -23,7 +23,9 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
         !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
         && (RawConnection.KindOf(http) != ApiSocketKind.Own
             || filters["type"].Any(type => type is "container" or "image") || filters["scope"].Contains("local")
-            || filters["container"].Count + filters["image"].Count > 0);
+            || filters["container"].Count + filters["image"].Count > 0
+            // Docker's clients follow their containers by label. swarmnet's own client asks for tasks.
+            || (filters["label"].Count > 0 && filters["type"].Count == 0 && !http.Flag("tasks")));
 
     /// <summary>Returns when the engines have responded, so that the client misses no event of its next request.
     /// </summary>

@@ -48,6 +48,9 @@ internal static class SpecWarnings
                 warnings.Add($"container {member.Name}: the stop grace period has no effect; all containers stop "
                     + "within that of the main container");
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
+        if (spec.Template.AllContainers().SelectMany(one => one.Command.Concat(one.Args)).Any(HasPlaceholder))
+            warnings.Add("templates such as {{.Task.Slot}} are not expanded in a command: put the template into an "
+                + "environment variable, and let a shell read that");
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
         warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
         warnings.AddRange(ActivationSupport.Warnings(spec, state));
@@ -81,6 +84,9 @@ internal static class SpecWarnings
             .SelectMany(ranges => ranges).Distinct().Where(CoversBridge)
             .Select(range => $"{GatewayOptions.AllowedClients.Flag} {range} also admits the containers on Docker's "
                 + $"default bridge ({DefaultBridge}), such as tasks without networks: list narrower ranges");
+
+    private static bool HasPlaceholder(string word) =>
+        word.Split("{{").Skip(1).Any(rest => rest.TrimStart().Split('.') is ["", "Task" or "Node" or "Service", _, ..]);
 
     private static bool CoversBridge(string text)
     {
