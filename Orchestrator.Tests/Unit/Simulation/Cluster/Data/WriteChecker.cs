@@ -17,6 +17,9 @@ internal sealed class WriteChecker(DataScenario scenario)
     /// <summary>Tasks that are stopping or on a lost node continue on the copy that a user has given up.</summary>
     private readonly HashSet<(TaskId Task, string Name)> _abandoned = [];
 
+    /// <summary>The same, for containers whose task a restored state has placed on another node.</summary>
+    private readonly HashSet<(Container Container, string Name)> _orphans = [];
+
     /// <summary>The versions of rows on which a user's reset or removal was decided.</summary>
     private readonly HashSet<(string Key, ulong Version)> _discarded = [];
 
@@ -52,7 +55,8 @@ internal sealed class WriteChecker(DataScenario scenario)
 
     public void Import(Container container, DiskVolume volume, Content content)
     {
-        if (!_abandoned.Contains((container.TaskId, volume.Name)) && !_isolated.Contains(container.TaskId))
+        if (!_abandoned.Contains((container.TaskId, volume.Name)) && !_orphans.Contains((container, volume.Name))
+            && !_isolated.Contains(container.TaskId))
         {
             RequireCurrent(container.Assignment.TaskName, volume.Name, volume);
             _expected[volume.Name] = content;
@@ -91,8 +95,8 @@ internal sealed class WriteChecker(DataScenario scenario)
     {
         foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
         {
-            if (old.NodeId is null && task.NodeId is not null)
-                _abandoned.RemoveWhere(entry => entry.Task == task.Id); // a restored state places it again
+            if (old.NodeId is null && task.NodeId is { } placed)
+                PlacedAgain(task.Id, placed);
             if (task.IsIsolated)
                 _isolated.Add(task.Id);
             else if (old.IsIsolated)
@@ -149,5 +153,17 @@ internal sealed class WriteChecker(DataScenario scenario)
         _discarded.Clear();
         var running = scenario.Cluster.Hosts.SelectMany(host => host.Runtime.Running).ToLookup(one => one.TaskId);
         _abandoned.RemoveWhere(entry => !running.Contains(entry.Task));
+    }
+
+    /// <summary>A restored state may place a task that already runs. Its new container must have the current data.</summary>
+    private void PlacedAgain(TaskId task, NodeId node)
+    {
+        _orphans.UnionWith(
+            from entry in _abandoned
+            where entry.Task == task
+            from container in scenario.Cluster.Hosts.Where(host => host.Id != node).SelectMany(host => host.Runtime.Running)
+            where container.TaskId == task
+            select (container, entry.Name));
+        _abandoned.RemoveWhere(entry => entry.Task == task);
     }
 }
