@@ -52,6 +52,9 @@ internal static class SpecWarnings
             warnings.Add("templates such as {{.Task.Slot}} are not expanded in a command: put the template into an "
                 + "environment variable, and let a shell read that");
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
+        if (spec.Mode is { Kind: ModeKind.Global } or { Replicas: > 1 } && ChecksHealthByName(spec))
+            warnings.Add("the health check calls the service by its name, so another replica may pass it for a broken "
+                + "task: call localhost instead");
         warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
         warnings.AddRange(ActivationSupport.Warnings(spec, state));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
@@ -84,6 +87,13 @@ internal static class SpecWarnings
             .SelectMany(ranges => ranges).Distinct().Where(CoversBridge)
             .Select(range => $"{GatewayOptions.AllowedClients.Flag} {range} also admits the containers on Docker's "
                 + $"default bridge ({DefaultBridge}), such as tasks without networks: list narrower ranges");
+
+    private static bool ChecksHealthByName(ServiceSpec spec)
+    {
+        var hosts = string.Join(' ', spec.Template.Container.Health?.Test ?? []).Split("://").Skip(1)
+            .Select(url => url.Split(':', '/', ' ', '\'', '"')[0]);
+        return hosts.Intersect(spec.Template.Networks.SelectMany(joined => joined.Aliases).Append(spec.Name)).Any();
+    }
 
     private static bool HasPlaceholder(string word) =>
         word.Split("{{").Skip(1).Any(rest => rest.TrimStart().Split('.') is ["", "Task" or "Node" or "Service", _, ..]);
