@@ -1,9 +1,4 @@
-using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Scheduling.Rebalancing;
-using Orchestrator.Control.Scheduling.Sharing;
-using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 

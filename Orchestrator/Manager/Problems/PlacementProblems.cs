@@ -1,4 +1,3 @@
-using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Store;

@@ -1,6 +1,5 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling.Explaining;
-using Orchestrator.Control.Scheduling.Sharing;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
