@@ -11,8 +11,8 @@ internal sealed class BackupChecker(DataScenario scenario)
     /// <summary>By volume: the last successful backup that continues the data of the first snapshot.</summary>
     private readonly SortedDictionary<string, SavedSnapshot> _good = new(StringComparer.Ordinal);
 
-    /// <summary>By run id: the good snapshot when a restore was requested.</summary>
-    private readonly Dictionary<string, SavedSnapshot?> _goodAtRequest = new(StringComparer.Ordinal);
+    /// <summary>By run id: the good snapshots when a restore was requested. The other runs of its set are created later.</summary>
+    private readonly Dictionary<string, Dictionary<string, SavedSnapshot>> _goodAtRequest = new(StringComparer.Ordinal);
 
     private readonly HashSet<string> _restoredAfterHealing = new(StringComparer.Ordinal);
 
@@ -31,7 +31,8 @@ internal sealed class BackupChecker(DataScenario scenario)
         var restored = new List<SavedSnapshot>();
         foreach (var run in StateChanges.Written(earlier, later))
         {
-            _goodAtRequest.TryAdd(run.Id, _good.GetValueOrDefault(EngineNames.Of(run.Namespace, run.Volume)));
+            if (run.IsRestore && !_goodAtRequest.ContainsKey(run.Id))
+                _goodAtRequest[run.Id] = _goodAtRequest.GetValueOrDefault(run.Group) ?? new(_good, StringComparer.Ordinal);
             if (run.Phase != BackupPhase.Succeeded || earlier[run.Id].IsOver)
                 continue;
             var snapshot = scenario.Restic[run.Snapshot];
@@ -101,7 +102,7 @@ internal sealed class BackupChecker(DataScenario scenario)
 
     private void Restored(StateSnapshot before, BackupRun run, SavedSnapshot snapshot)
     {
-        if (_goodAtRequest[run.Id] is { } good)
+        if (_goodAtRequest[run.Id].GetValueOrDefault(EngineNames.Of(run.Namespace, run.Volume)) is { } good)
             Require(IsAsGood(snapshot, good), $"the restore chose {snapshot} instead of {good}");
         if (scenario.Restic.Stored.Any(other => other.Volume == snapshot.Volume && !ContinuesData(other)))
             scenario.Count(Effect.RestoreOfEmptiedVolume);
