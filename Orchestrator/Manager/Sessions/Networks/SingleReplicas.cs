@@ -4,12 +4,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>A service with one replica has the names of a container under Docker Compose. Pure.</summary>
+/// <summary>A stack's service with one replica has the names of a container under Docker Compose. Pure.</summary>
 internal static class SingleReplicas
 {
     /// <summary>The workloads of manifests keep the rules of Kubernetes.</summary>
     public static bool IsSingle(StateSnapshot state, Service service) => service.Spec.Mode.Kind == ModeKind.Replicated
-        && state.ReplicasOf(service) <= 1 && !service.Spec.Labels.ContainsKey(WorkloadLabels.Origin);
+        && state.ReplicasOf(service) <= 1 && service.Spec.Labels.ContainsKey(StackLabels.Namespace)
+        && !service.Spec.Labels.ContainsKey(WorkloadLabels.Origin);
 
     /// <summary>
     /// For a service without a serving task. Members of a cluster may pass their health checks only after their peers
@@ -17,9 +18,7 @@ internal static class SingleReplicas
     /// </summary>
     public static TaskId? StartingTaskOf(StateSnapshot state, Service service)
     {
-        var labels = service.Spec.Labels;
-        if (!IsSingle(state, service) || !labels.ContainsKey(StackLabels.Namespace)
-            || ProbeOptions.DelaysReadiness(labels))
+        if (!IsSingle(state, service) || ProbeOptions.DelaysReadiness(service.Spec.Labels))
             return null;
         return state.TasksOf(service.Id).Values
             .Where(task => ServiceRoutes.IsWanted(task) && !task.IsIsolated && task.Status.State < TaskState.Running)

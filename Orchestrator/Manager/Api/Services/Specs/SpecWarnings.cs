@@ -2,6 +2,7 @@ using System.Net;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Manager.Api.Autoscaling;
@@ -52,8 +53,10 @@ internal static class SpecWarnings
             warnings.Add("templates such as {{.Task.Slot}} are not expanded in a command: put the template into an "
                 + "environment variable, and let a shell read that");
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
-        if (spec.Mode is { Kind: ModeKind.Global } or { Replicas: > 1 } && ChecksHealthByName(spec))
-            warnings.Add("the health check calls the service by its name, so another replica may pass it for a broken "
+        var isSingle = spec.Mode is { Kind: ModeKind.Replicated, Replicas: <= 1 }
+            && spec.Labels.ContainsKey(StackLabels.Namespace);
+        if (!isSingle && ChecksHealthByName(spec))
+            warnings.Add("the health check calls the service by its name, so another task may pass it for a broken "
                 + "task: call localhost instead");
         warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
         warnings.AddRange(ActivationSupport.Warnings(spec, state));
