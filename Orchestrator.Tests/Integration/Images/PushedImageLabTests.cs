@@ -100,8 +100,12 @@ public sealed class PushedImageLabTests
         (await _cluster.Manager.DockerAsync(
             "service", "create", "-d", "--name", "web", "--replicas", "0", "--constraint", "node.hostname==host2", "lost:1")).Succeeded();
         await Eventually.Get("a pin", () => PinsAsync(2), pins => pins.Length > 0);
-        await _cluster.Lab.DockerAsync(2, "container", "prune", "-f");
-        await _cluster.Lab.DockerAsync(2, "rmi", "-f", "lost:1", PushedReference.InEngine(pushed));
+        // The node would load the image again from its own archive, so that is damaged too.
+        var id = (await _cluster.Lab.DockerAsync(2, "image", "inspect", "-f", "{{.Id}}", PushedReference.InEngine(pushed))).Trim();
+        var archive = $"{_cluster.Daemon(2).DataDirectory}/agent/images.json.archives/{id.Split(':')[1]}.tar";
+        await Eventually.Get("an archive", () => Task.FromResult(File.Exists(archive)), exists => exists);
+        await File.WriteAllTextAsync(archive, "damaged");
+        await _cluster.Lab.DockerAsync(2, "rmi", "-f", id);
         await RunAsync("service", "scale", "-d", "web=1");
         await Eventually.Get(
             "a rejected task", () => RunAsync("service", "ps", "--no-trunc", "web"),
