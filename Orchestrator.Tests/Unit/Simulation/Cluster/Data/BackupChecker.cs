@@ -22,7 +22,8 @@ internal sealed class BackupChecker(DataScenario scenario)
     /// <summary>What a user names when the restore needs a choice.</summary>
     public SavedSnapshot? ChoiceFor(string volume) => _good.GetValueOrDefault(volume) is { } good
         ? scenario.Restic.Stored.LastOrDefault(
-            one => one.Volume == volume && IsAsGood(one, good) && SetOf(one, scenario.Restic.Stored)?.All(ContinuesData) == true)
+            one => one.Volume == volume && IsAsGood(one, good) && SetOf(one, scenario.Restic.Stored)?.All(ContinuesData) == true
+                && !LacksPartner(one))
         : null;
 
     public void Committed(StateSnapshot before, StateSnapshot after)
@@ -74,6 +75,11 @@ internal sealed class BackupChecker(DataScenario scenario)
             other => other.Volume == partner && other.Content.LastWrite == snapshot.Content.LastWrite);
         return match is null ? null : [snapshot, match];
     }
+
+    /// <summary>A failed backup may have saved one volume at the same write as an earlier set.</summary>
+    private bool LacksPartner(SavedSnapshot snapshot) =>
+        snapshot.Entry.Tags.FirstOrDefault(tag => tag.StartsWith("set=", StringComparison.Ordinal)) is { } set
+        && scenario.Restic.Stored.Count(other => other.Entry.Tags.Contains(set)) == 1;
 
     private bool ContinuesData(SavedSnapshot snapshot) =>
         scenario.Restic.FirstOf(snapshot.Volume).Content.Origin == snapshot.Content.Origin;
