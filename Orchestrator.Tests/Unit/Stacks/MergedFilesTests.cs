@@ -57,6 +57,22 @@ public sealed class MergedFilesTests
         Assert.That((container.Env!.Single(), container.Mounts![0].Source), Is.EqualTo(("SUM=12", "/shop/db/data")));
     }
 
+    [Test]
+    public void Two_included_files_may_not_define_one_service()
+    {
+        var input = new ComposeInput
+        {
+            Name = "shop", Files = ["own.yml"], Folder = "/shop", Home = "/h", Variable = _ => null,
+            ReadFile = path => path switch
+            {
+                "/shop/own.yml" => [.. "include: [a.yml, b.yml]"u8],
+                "/shop/a.yml" or "/shop/b.yml" => [.. "services: { db: { image: a } }"u8],
+                _ => null,
+            },
+        };
+        Assert.That(() => StackPlanner.Plan(input), Throws.TypeOf<ComposeException>().With.Message.Contains("services.db is also defined"));
+    }
+
     [TestCase("include: [{ path: db/compose.yml, envfile: x }]\nservices: { web: { image: a } }", "include.envfile")]
     [TestCase("services: { a: { image: a }, web: { extends: { service: a, files: base/base.yml } } }", "extends.files")]
     public void An_unknown_key_of_include_or_extends_gets_a_warning(string compose, string key)
