@@ -77,7 +77,7 @@ internal sealed class RoleEndpoints(ApiContext context)
         await context.RequireManager(http).UntilAcceptedAsync(state =>
         {
             var role = Managed(http, state);
-            Dependents.RequireNone(state, Claim.OnRole(role.Name), $"role {role.Name}");
+            RemovalBlockers.RequireNone(state, Claim.OnRole(role.Name), $"role {role.Name}");
             return [Change.Delete(role)];
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);

@@ -83,7 +83,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         {
             var history = StackRetention.DeleteAll(state.In(name));
             var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
-            Dependents.RequireNone(withoutHistory, Claim.OnNamespace(name), $"namespace {name}");
+            RemovalBlockers.RequireNone(withoutHistory, Claim.OnNamespace(name), $"namespace {name}");
             var row = Find(state, name);
             RequireNoLeftovers(state.In(name), name);
             return [.. history, Change.Delete(row)];

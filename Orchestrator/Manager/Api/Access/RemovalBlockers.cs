@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Audit;
 namespace Orchestrator.Manager.Api.Access;
 
 /// <summary>The objects that keep a role or namespace in use.</summary>
-internal static class Dependents
+internal static class RemovalBlockers
 {
     private const int MaxNamed = 5;
 
