@@ -180,6 +180,9 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
             RandomAccess.Write(file, _buffer.AsSpan(0, count), written);
             written += count;
         }
+        // Only root may keep the owner of another user's file.
+        if (!keepsOwners && FileCalls.Stat(parent, path[^1]) is { Kind: PathKind.File } replaced)
+            FileCalls.ChangeOwner(parent, _temporary, replaced.User, replaced.Group);
         SetOwner(parent, _temporary, entry, path);
         SetModeAndTime(file, entry);
     }

@@ -40,6 +40,10 @@ internal static class FileCalls
         };
     }
 
+    /// <inheritdoc cref="Stat(string, bool)"/>
+    public static FileFacts? Stat(SafeFileHandle parent, string name) =>
+        Stat($"/proc/self/fd/{Number(parent)}/{name}", followsLink: false);
+
     /// <summary>Follows links, because a user has named this directory. Needs no permission to list it.</summary>
     public static SafeFileHandle OpenRoot(string path) =>
         Open(LibC.AT_FDCWD, path, LibC.O_PATH | LibC.O_DIRECTORY, 0) ?? throw (

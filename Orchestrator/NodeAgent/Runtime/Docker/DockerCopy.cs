@@ -10,6 +10,9 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>One copy from or to a container. The engine reads and writes the files.</summary>
 internal sealed class DockerCopy(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
 {
+    private const string UnknownOwners =
+        "replaced files now belong to root, because the node's daemon cannot see their owners\n";
+
     // Bits of Go's FileMode.
     private const uint DirectoryBit = 1u << 31;
     private const uint LinkBit = 1u << 27;
@@ -42,12 +45,17 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         var plan = request.SourceName.Length == 0
             ? CopyPlan.ForArchive(path, found)
             : CopyPlan.For(request.SourceName, request.SourceIsDirectory, path, found);
+        var keepsOwners = request is { SourceName.Length: > 0, KeepsOwners: false } && found != PathKind.Missing;
+        var owners = keepsOwners ? await FindOwnersAsync(ct) : null;
         using var exchange = await EngineExchange.SendAsync(
             engine, HttpMethod.Put, $"{Route(plan.Directory)}&noOverwriteDirNonDir=true",
             ["Content-Type: application/x-tar", "Transfer-Encoding: chunked"], "", ct);
         await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready, plan.Name), ct);
+        if (keepsOwners && owners is null)
+            await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Stderr, UnknownOwners), ct);
+        var filter = owners is null ? null : new OwnerFilter(name => owners.Find(Path.Join(plan.Directory, name)));
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var sending = SendChunksAsync(exchange.Stream, life.Token);
+        var sending = SendChunksAsync(exchange.Stream, filter, life.Token);
         try
         {
             var response = exchange.ReadStatusAsync(life.Token);
@@ -68,12 +76,21 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         }
     }
 
+    /// <returns>null if the daemon cannot see the container's files</returns>
+    private async Task<ContainerOwners?> FindOwnersAsync(CancellationToken ct) =>
+        (await engine.FindContainerAsync(containerId, ct))?.State is { Running: true } state
+        && DockerTaskAccess.ProcessOf(containerId, (int)state.Pid) is { } process
+        && Directory.Exists($"/proc/{process.Pid}/root")
+            ? new ContainerOwners(process.Pid)
+            : null;
+
     /// <summary>The last chunk is sent only after the client's end frame, so the engine notices truncation.</summary>
-    private async Task SendChunksAsync(NetworkStream body, CancellationToken ct)
+    private async Task SendChunksAsync(NetworkStream body, OwnerFilter? filter, CancellationToken ct)
     {
         var (separator, end) = ("", new ArchiveEnd());
-        while (await channel.ReceiveAsync(ct) is { Kind: TaskFrameKind.Data, Payload: var data })
+        while (await channel.ReceiveAsync(ct) is { Kind: TaskFrameKind.Data, Payload: var payload })
         {
+            var data = filter?.Pass(payload.Span) ?? payload;
             if (data.IsEmpty)
                 continue;
             end.Add(data.Span);
