@@ -3,6 +3,7 @@ using Orchestrator.Client.Contexts;
 using Orchestrator.Client.Credentials;
 using Orchestrator.Client.Transport;
 using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Client.CommandLine;
 
@@ -152,7 +153,7 @@ public sealed record CliContext
         RunHelper = (name, action, input, ct) =>
             CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),
         RunDocker = LocalDocker.RunAsync,
-        StartSsh = SshStream.Start,
+        StartSsh = arguments => SshLogins.OfProcess.Start(arguments),
         Download = HttpDownload.GetAsync,
         OpenInput = Console.OpenStandardInput,
         OpenOutput = Console.OpenStandardOutput,
@@ -174,29 +175,12 @@ public sealed record CliContext
         PathExists = Path.Exists,
         Examine = PortableFiles.Stat,
         ReadLink = path => new FileInfo(path).LinkTarget,
-        IsOnSharedFileSystem = IsShared,
+        IsOnSharedFileSystem = FileSystems.IsShared,
         ListFolder = path => Directory.Exists(path)
             ? [.. Directory.EnumerateFileSystemEntries(path).Select(entry => Path.GetFileName(entry))]
             : null,
         CreateFolder = path => Directory.CreateDirectory(path),
     };
-
-    /// <summary>A path that does not exist yet has the file system of its nearest parent.</summary>
-    private static bool IsShared(string path)
-    {
-        while (!Path.Exists(path) && Path.GetDirectoryName(path) is { } parent)
-            path = parent;
-        try
-        {
-            return new DriveInfo(path).DriveFormat.Split('.')[^1] is "nfs" or "nfs4" or "cifs" or "smb2" or "smb3"
-                or "ceph" or "ceph-fuse" or "glusterfs" or "lustre" or "gfs2" or "ocfs2" or "gpfs" or "beegfs"
-                or "juicefs" or "sshfs";
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
-    }
 
     private static StreamWriter Writer(Stream stream) => new(stream) { AutoFlush = false };
 

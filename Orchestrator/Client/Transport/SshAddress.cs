@@ -33,6 +33,10 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
 
     public override string ToString() => Scheme + Destination;
 
+    /// <summary>The part of ssh's arguments that selects the account: the user, the port and the host.</summary>
+    public static string AccountOf(IReadOnlyList<string> arguments) => string.Join(' ',
+        arguments.Take(arguments.TakeWhile(word => word != "--").Count() + 2).SkipWhile(word => word != "-T"));
+
     /// <summary>Like <see cref="Parse"/>, but the scheme is optional.</summary>
     public static SshAddress ParseDestination(string text) =>
         Parse(text.StartsWith(Scheme, StringComparison.Ordinal) ? text : Scheme + text);

@@ -9,9 +9,6 @@ internal sealed class SshStream : Stream
     private const int MaxErrorLength = 2000;
     private const int CommandNotFound = 127;
 
-    /// <summary>Ctrl-C goes to the whole process group, but <c>exec</c> needs the connection to forward it.</summary>
-    private const string Launcher = "trap '' INT QUIT; exec ssh \"$@\"";
-
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(2);
     private static readonly byte[] ResponseStart = [.. "HTTP/1."u8];
 
@@ -22,10 +19,10 @@ internal sealed class SshStream : Stream
     private bool _isInBanner;
     private ReadOnlyMemory<byte> _unread;
 
-    private SshStream(ChildProcess process, bool carriesHttp)
+    public SshStream(ChildProcess process, bool carriesHttp)
     {
         _isInBanner = carriesHttp;
-        _process = process;
+        (_process, ProcessId) = (process, process.Id);
         _readingErrors = ReadErrorsAsync();
     }
 
@@ -43,9 +40,22 @@ internal sealed class SshStream : Stream
         set => throw new NotSupportedException();
     }
 
-    public static Stream Start(IReadOnlyList<string> arguments) => new SshStream(
-        ChildProcess.Start(ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", .. arguments])),
-        carriesHttp: arguments[^1] == SshAddress.DialCommand);
+    public int ProcessId { get; }
+
+    public bool IsRunning
+    {
+        get
+        {
+            try
+            {
+                return !_process.HasExited;
+            }
+            catch (InvalidOperationException)
+            {
+                return false; // disposed
+            }
+        }
+    }
 
     public override int Read(byte[] buffer, int offset, int count) =>
         ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();

@@ -1,0 +1,99 @@
+using System.ComponentModel;
+using Orchestrator.Core.Primitives.Linux;
+
+namespace Orchestrator.Client.Transport;
+
+/// <summary>
+/// Starts ssh so that all connections of this process to one host share one login. Firewalls limit the rate of logins,
+/// and password prompts would overlap. The login ends with the process, so the next command has the account's new
+/// groups and keys.
+/// </summary>
+internal sealed class SshLogins
+{
+    /// <summary>ssh adds 17 characters while it binds, and macOS allows 103.</summary>
+    private const int MaxFolderLength = 80;
+
+    /// <summary>
+    /// Takes the control socket, the process that is logging in (either may be empty), and the arguments of ssh. A
+    /// control path in the user's configuration wins. Ctrl-C goes to the whole process group, but <c>exec</c> needs the
+    /// connection to forward it.
+    /// </summary>
+    private const string Launcher = """
+        trap '' INT QUIT
+        socket=$1 first=$2
+        shift 2
+        case $([ -z "$socket" ] || ssh -G "$@" 2>/dev/null </dev/null) in
+          *'controlpath '*) ;;
+          *'controlmaster '*)
+            while [ ! -S "$socket" ] && kill -0 "$first" 2>/dev/null; do sleep 0.05; done
+            set -- -S "$socket" -o ControlMaster=auto -o ControlPersist=60 \
+              -o ServerAliveInterval=15 -o ServerAliveCountMax=4 "$@" ;;
+        esac
+        exec ssh "$@"
+        """;
+
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Login> _logins = new(StringComparer.Ordinal);
+    private string? _folder;
+
+    public static SshLogins OfProcess { get; } = new();
+
+    /// <param name="arguments">with <c>--</c> before the host</param>
+    public Stream Start(IReadOnlyList<string> arguments)
+    {
+        lock (_gate)
+        {
+            var key = SshAddress.AccountOf(arguments);
+            var login = _logins.GetValueOrDefault(key) ?? new Login(NextSocket(), First: null);
+            var first = login.First is { IsRunning: true } running ? $"{running.ProcessId}" : "";
+            var stream = new SshStream(
+                ChildProcess.Start(
+                    ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", login.Socket, first, .. arguments])),
+                carriesHttp: arguments[^1] == SshAddress.DialCommand);
+            _logins[key] = first.Length > 0 ? login : login with { First = stream };
+            return stream;
+        }
+    }
+
+    /// <returns>empty if the host has no place for it</returns>
+    private string NextSocket()
+    {
+        try
+        {
+            if (_folder is null)
+            {
+                _folder = Directory.CreateTempSubdirectory("swarmnet-ssh-").FullName;
+                AppDomain.CurrentDomain.ProcessExit += (_, _) => Close(_folder);
+            }
+            var isUsable = _folder.Length <= MaxFolderLength && !_folder.AsSpan().ContainsAny('%', '$');
+            return isUsable ? Path.Join(_folder, $"{_logins.Count}") : "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+
+    private static void Close(string folder)
+    {
+        try
+        {
+            foreach (var socket in Directory.GetFiles(folder))
+            {
+                using var ssh = ChildProcess.Start(
+                    ChildProcess.Piped("ssh", ["-F", "/dev/null", "-S", socket, "-O", "exit", "host"]));
+                ssh.CaptureAsync("", ExitTimeout, TimeProvider.System, CancellationToken.None).GetAwaiter().GetResult();
+            }
+            Directory.Delete(folder, recursive: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or Win32Exception)
+        {
+            // The login ends by itself after a minute without connections.
+        }
+    }
+
+    /// <param name="First">the connection that logs in</param>
+    private sealed record Login(string Socket, SshStream? First);
+}

@@ -1,0 +1,21 @@
+namespace Orchestrator.Core.Primitives.Linux;
+
+internal static class FileSystems
+{
+    /// <summary>A path that does not exist yet has the file system of its nearest parent.</summary>
+    public static bool IsShared(string path)
+    {
+        while (!Path.Exists(path) && Path.GetDirectoryName(path) is { } parent)
+            path = parent;
+        try
+        {
+            return new DriveInfo(path).DriveFormat.Split('.')[^1] is "nfs" or "nfs4" or "cifs" or "smb2" or "smb3"
+                or "ceph" or "ceph-fuse" or "glusterfs" or "lustre" or "gfs2" or "ocfs2" or "gpfs" or "beegfs"
+                or "juicefs" or "sshfs";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}
