@@ -24,7 +24,7 @@ internal static class ProxyConfigs
         return new ProxyConfig
         {
             SourceAddress = OverlayAddresses.Hop4(view.Self),
-            Settings = view.Proxy ?? new ProxySettings(),
+            Settings = WithTrustedSources(view.Proxy ?? new ProxySettings()),
             Services =
             [
                 .. services.Select(service =>
@@ -62,6 +62,19 @@ internal static class ProxyConfigs
         return targets.All(mesh.Targets.Contains)
             && (desired.View.Tasks.GetValueOrDefault(id.Value) is not { } task || !IsCaller(task, desired.View)
                 || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address))));
+    }
+
+    /// <summary>See <see cref="UplinkRange.TrustedSource"/>.</summary>
+    private static ProxySettings WithTrustedSources(ProxySettings settings)
+    {
+        return settings with
+        {
+            TrustedProxies = Extend(settings.TrustedProxies), ProxyProtocolPeers = Extend(settings.ProxyProtocolPeers),
+        };
+
+        static ImmutableArray<string> Extend(ImmutableArray<string> ranges) => ranges.IsEmpty
+            ? ranges
+            : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSource}/{(range.IsIpv6 ? 128 : 32)}")];
     }
 
     /// <summary>Those with a domain, and those that the mesh serves on one of the networks. Without tasks.</summary>

@@ -463,6 +463,8 @@ internal sealed partial class NetworkWork : IDisposable
             local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted,
             _uplink.Range4, _uplink.Range6,
             wishes.View.Tasks.Values.Any(task => task.Node == wishes.View.Self && task.Namespace.Length > 0));
+        rules += HostRules.TrustedProxies(
+            wishes.View.Proxy, ProxyRules.GatewayPorts(wishes.View), _uplink.Range4, _uplink.Range6);
         if (rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListAsync(ct) == _hostListing))
             return;
         await _programs.RunAsync(_settings.HostSpace, Nft, rules, ct);

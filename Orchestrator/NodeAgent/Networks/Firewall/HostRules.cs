@@ -87,6 +87,8 @@ internal static class HostRules
                 oifname "sn0" ct state new ct status & dnat == 0 ip daddr { {{Blocks(isIpv6: false)}} } drop
                 oifname "sn0" ct state new ct status & dnat == 0 ip6 daddr { {{Blocks(isIpv6: true)}} } drop
                 meta l4proto udp oifname != "docker0" jump frames
+                oifname "sn0" ip saddr { {{TrustedSources(isIpv6: false)}} } drop
+                oifname "sn0" ip6 saddr { {{TrustedSources(isIpv6: true)}} } drop
             }
             chain leave { type nat hook postrouting priority srcnat;
             oifname "sn0" fib saddr type local masquerade
@@ -98,6 +100,25 @@ internal static class HostRules
 
     private static string Blocks(bool isIpv6) =>
         string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.Block));
+
+    private static string TrustedSources(bool isIpv6) =>
+        string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSource));
+
+    /// <summary>To follow <see cref="Text"/>. See <see cref="UplinkRange.TrustedSource"/>.</summary>
+    /// <param name="ports">of the gateway</param>
+    internal static string TrustedProxies(
+        ProxySettings? gateway, ImmutableArray<uint> ports, UplinkRange range4, UplinkRange range6)
+    {
+        if (gateway is null || ports.IsEmpty)
+            return "";
+        return string.Concat(
+            from trusted in gateway.TrustedProxies.Union(gateway.ProxyProtocolPeers)
+            let range = trusted.Contains(':', StringComparison.Ordinal) ? range6 : range4
+            let ip = range.IsIpv6 ? "ip6" : "ip"
+            select $"insert rule {Table} leave oifname \"sn0\" {ip} saddr {IPNetwork.Parse(trusted)} fib saddr type "
+                + $"local ct status dnat tcp dport {{ {string.Join(", ", ports)} }} "
+                + $"snat {ip} to {range.TrustedSource}\n");
+    }
 
     /// <param name="everywhere">ports that lead to the router whatever address of the host is asked</param>
     /// <param name="single">ports of single addresses</param>

@@ -28,6 +28,12 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
 
     internal bool IsIpv6 => Host.AddressFamily == AddressFamily.InterNetworkV6;
 
+    /// <summary>
+    /// The source of the host's own connections to the gateway, if they come from an address that the gateway trusts.
+    /// <see cref="Host"/> would not do: tasks and containers have it too when they dial their host.
+    /// </summary>
+    internal IPAddress TrustedSource => Translate(IPAddress.Parse(IsIpv6 ? "fd77::4" : "169.254.77.4"));
+
     internal int LinkPrefix => IsIpv6 ? 126 : 30;
 
     internal static UplinkRange FallbackOf(IPAddress address) =>
