@@ -77,7 +77,7 @@ public sealed class DnsDomainTests : IAsyncDisposable
     public async Task Failures_are_explained_without_credentials_and_a_rotation_retries_at_once()
     {
         await _rig.DeployAsync(Spec(Wildcard));
-        Assert.That((await _rig.FailedAsync(Wildcard, 0)).Error, Does.Contain("apt install lego"));
+        Assert.That((await _rig.FailedAsync(Wildcard, 0)).Error, Does.Contain("install a current release"));
         await InstallAsync("""echo "refused $DNS_KEY" >&2; exit 1""");
         await _rig.OutputAsync("secret update dns -", "DNS_KEY=second");
         var row = await _rig.UntilAsync(Wildcard, row => row.Failure!.Error.Contains("refused"), 0);

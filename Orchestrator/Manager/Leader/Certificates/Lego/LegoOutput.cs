@@ -34,8 +34,8 @@ internal static partial class LegoOutput
     {
         var (code, output, errors) = answer;
         if (code == HostProgram.NotFound)
-            return new($"lego is not installed on the leader, {manager}: install it on every manager with apt install "
-                + "lego, or from https://go-acme.github.io/lego") { IsTransient = true };
+            return new($"lego is not installed on the leader, {manager}: install a current release on every "
+                + "manager, from https://go-acme.github.io/lego") { IsTransient = true };
         var entry = EntryStart.Split($"{output}\n{errors}")[^1];
         var text = string.Concat(Spaces.Replace(credentials.Redact(entry), " ").Trim().Take(MaxLength));
         if (entry.Contains("unrecognized DNS provider", StringComparison.Ordinal))
