@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Unit.Builders;
 
@@ -85,6 +86,17 @@ public sealed class RouteTableTests
         plane.AddNetworkedTask(web, "t2", "two", state);
         plane.ChangeTask("t2", task => task with { Desired = desired });
         Assert.That(Complete("two").Tasks.Single(task => task.Id.Value == "t2").Serves, Is.EqualTo(serves));
+    }
+
+    [Test]
+    public void Peers_reach_a_single_replica_that_restarts_in_its_container()
+    {
+        plane.UpdateService(web, spec => spec with { Mode = new(), Labels = spec.Labels.Add(StackLabels.Namespace, "shop") }, template: false);
+        plane.ChangeTask("t1", task => task with { Status = task.Status with { Error = "not ready" } });
+        var before = RouteTable.Of(plane.State);
+        plane.ChangeTask("t1", task => task with { Status = task.Status with { IsRestarting = true } });
+        var told = new SessionNetworks().Next(before.After(plane.State), plane.State.Node(new("one"))!)!;
+        Assert.That(told.Services.Single().Starting?.Value, Is.EqualTo("t1"));
     }
 
     [Test]

@@ -16,6 +16,8 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 internal sealed class UpdateProgress
 {
+    private const string UpdateTogether = "If the services must be updated together, set their update parallelism to 0";
+
     /// <summary>
     /// How long a task of a new template runs before other slots follow: what ends right after its start ends a few
     /// tasks, and not all.
@@ -302,13 +304,16 @@ internal sealed class UpdateProgress
         if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status.Slots)
         {
             var culprit = LastOf(failed);
-            return $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}";
+            // Members that refuse peers with other settings never become ready one at a time.
+            var mayNeedPeers = Policy.Parallelism > 0 && culprit.RunningSince is null
+                && !MemberServices.OthersOf(_plan.State, _service).IsEmpty;
+            return $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}"
+                + (mayNeedPeers ? $". {UpdateTogether}" : "");
         }
         if (_status.State == UpdateState.Updating && Policy.Parallelism > 0
             && MemberOutages.BrokenByUpdate(_plan.State, _service, _began!.Value) is { } member
             && _plan.Wanted.Any(task => task.Status.Serves && !_upToDate.Is(task)))
-            return $"due to failure of the update of {member.Spec.Name}, which has the same image. If the services "
-                + "must be updated together, set their update parallelism to 0";
+            return $"due to failure of the update of {member.Spec.Name}, which has the same image. {UpdateTogether}";
         return null;
     }
 

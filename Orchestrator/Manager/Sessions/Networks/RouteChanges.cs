@@ -101,6 +101,7 @@ internal sealed class RouteChanges
             && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
             && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
             && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
+            && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
             && before.IsIsolated == after.IsIsolated
             && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
             && !Primaries.Differ(before, after)

@@ -20,8 +20,10 @@ internal static class SingleReplicas
     {
         if (!IsSingle(state, service) || ProbeOptions.DelaysReadiness(service.Spec.Labels))
             return null;
-        return state.TasksOf(service.Id).Values
-            .Where(task => ServiceRoutes.IsWanted(task) && !task.IsIsolated && task.Status.State < TaskState.Running)
-            .MaxBy(task => task.Meta.CreatedAt)?.Id;
+        return state.TasksOf(service.Id).Values.Where(IsStarting).MaxBy(task => task.Meta.CreatedAt)?.Id;
     }
+
+    /// <summary>Also when its container starts again after a backup.</summary>
+    public static bool IsStarting(ServiceTask task) => ServiceRoutes.IsWanted(task)
+        && task is { IsIsolated: false, Suspension: null, Status.CurrentState: < TaskState.Running };
 }
