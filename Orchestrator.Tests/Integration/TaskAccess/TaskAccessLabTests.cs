@@ -64,6 +64,30 @@ internal sealed class TaskAccessLabTests(string runtime)
     }
 
     [Test]
+    public async Task A_command_in_a_new_task_gets_input_and_variables_while_its_service_crashes()
+    {
+        await _cluster.MustAsync("service create -d --name broken --network net --env COLOUR=red --no-resolve-image "
+            + $"{(runtime == "docker" ? "busybox:local" : "busybox")} false");
+        await ScriptAsync(
+            """
+            echo input | sn exec -i --new broken sh -c 'cat; echo $COLOUR; exit 3' || echo $?
+            """,
+            "input red 3");
+        await Eventually.Get("the removal of the job", () => _cluster.MustAsync("service ls"), list => !list.Output.Contains("-exec-", StringComparison.Ordinal));
+        await _cluster.MustAsync("service rm broken");
+    }
+
+    [Test]
+    public Task A_copy_keeps_the_owner_of_a_file_that_it_replaces() => ScriptAsync(
+        """
+        mkdir conf; echo new >conf/old; echo new >conf/added
+        sn exec $T sh -c "mkdir $R/owned; echo old >$R/owned/old; echo old >$R/owned/single; ln -s $R/owned $R/via"
+        sn cp conf/. $T:$R/owned; sn cp conf/old $T:$R/via/single
+        sn exec $T sh -c "cd $R/owned; cat old single; stat -c %u:%g . old single"
+        """,
+        "new new 65534:65534 65534:65534 65534:65534");
+
+    [Test]
     public Task Piped_input_and_output_are_complete_and_end() => ScriptAsync(
         """
         head -c 5000000 /dev/urandom >data

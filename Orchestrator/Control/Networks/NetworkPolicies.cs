@@ -21,9 +21,14 @@ internal static class NetworkPolicies
             select new AllowedCaller { Service = NetworkOwner(state, caller), Port = name.Port };
 
         // Replicas may always call each other: clustered databases depend on it.
+        var allowed = listed.Prepend(new AllowedCaller { Service = service.Id }).ToList();
+        var oneOffs =
+            from caller in allowed
+            from oneOff in FeatureIndex.OneOffsOf(state.Unscoped, caller.Service)
+            select caller with { Service = oneOff.Id };
         return policy with
         {
-            AllowFrom = [.. listed.Prepend(new AllowedCaller { Service = service.Id }).Distinct()],
+            AllowFrom = [.. allowed.Concat(oneOffs).Distinct()],
             OpenPorts = [.. names.Where(name => name.IsAnyone).Select(name => name.Port).Distinct()],
         };
     }

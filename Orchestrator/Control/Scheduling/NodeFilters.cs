@@ -1,6 +1,7 @@
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Templating;
@@ -287,6 +288,7 @@ internal static class NodeFilters
             ? "service names for single replicas"
         : !Can(AgentAbilities.SecretDrivers, group, candidate) ? "secrets with a driver"
         : !Can(AgentAbilities.RoleProbes, group, candidate) ? "role probes and primary.SERVICE"
+        : !Can(AgentAbilities.OneOffs, group, candidate) ? OneOffLabels.Feature
         : !Can(Uploads.Ability, group, candidate) && group.Request.Spec.Template.HasUploads() ? Uploads.Feature
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
             group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies,

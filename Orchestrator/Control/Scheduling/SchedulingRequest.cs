@@ -1,6 +1,7 @@
 using System.Text;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
 using Orchestrator.Core.Templating;
@@ -38,6 +39,7 @@ internal sealed class SchedulingRequest
             | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
             | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
             | (spec.Template.HasUploads() ? Uploads.Ability : 0)
+            | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentAbilities.OneOffs : 0)
             | (DriverSecrets.Of(state, spec.Template).Any() ? AgentAbilities.SecretDrivers : 0)
             | (spec.Template.AnyContainer(static one => one.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
             | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 
@@ -13,6 +14,7 @@ internal static class FeatureIndex
     private const string AllowList = Prefix + "allow-list/";
     private const string Autoscaling = Prefix + "autoscaling/";
     private const string Canary = Prefix + "canary/";
+    private const string OneOff = Prefix + "one-off/";
     private const string Pushed = Prefix + "pushed-image/";
 
     public static IEnumerable<Service> WithAllowList(StateSnapshot state) => Find(state, state.Services, AllowList);
@@ -20,6 +22,13 @@ internal static class FeatureIndex
     public static IEnumerable<Service> Autoscaled(StateSnapshot state) => Find(state, state.Services, Autoscaling);
 
     public static IEnumerable<Service> WithCanary(StateSnapshot state) => Find(state, state.Services, Canary);
+
+    public static IEnumerable<Service> OneOffs(StateSnapshot state) => Find(state, state.Services, OneOff);
+
+    /// <summary>Anybody can set the label, so it counts only within the source's namespace.</summary>
+    public static IEnumerable<Service> OneOffsOf(StateSnapshot state, ServiceId source) => OneOffs(state).Where(
+        one => one.Spec.Labels[OneOffLabels.Source] == source.Value
+            && one.Namespace == state.Service(source)?.Namespace);
 
     public static IEnumerable<ServiceRevision> WithPushedImage(StateSnapshot state) =>
         Find(state, state.Revisions, Pushed);
@@ -30,6 +39,8 @@ internal static class FeatureIndex
             yield return AllowList + service.Key;
         if (AutoscaleOptions.Policy.IsSet(service.Spec))
             yield return Autoscaling + service.Key;
+        if (service.Spec.Labels.ContainsKey(OneOffLabels.Source))
+            yield return OneOff + service.Key;
         if (service.UpdateStatus is { Canary: > 0 })
             yield return Canary + service.Key;
     }

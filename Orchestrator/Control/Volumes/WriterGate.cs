@@ -1,5 +1,6 @@
 using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Core.Templating;
 
@@ -9,7 +10,7 @@ namespace Orchestrator.Control.Volumes;
 /// Holds back a single writer (<see cref="WritableMounts"/>) while a predecessor may run on a
 /// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping
 /// source (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all
-/// namespaces, so a predecessor may belong to another one.
+/// namespaces, so a predecessor may belong to another one. An exclusive task of <c>exec --new</c> counts too.
 /// </summary>
 internal sealed class WriterGate
 {
@@ -27,6 +28,7 @@ internal sealed class WriterGate
         var slots = wanted.Select(task => task.Place).ToHashSet();
         _removedBySource = tasks.Where(task => !slots.Contains(task.Place))
             .Concat(TasksOfRemovedServices(state.Unscoped))
+            .Concat(tasks.Take(1).SelectMany(task => TasksOfExclusiveOneOffs(state, task.ServiceId)))
             .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
         _sharedSources = _removedBySource.Count == 0
@@ -65,13 +67,17 @@ internal sealed class WriterGate
         : (old.NodeId ?? old.OnlyNode) == task.NodeId || (!isShared && (old.OnlyNode is null || task.OnlyNode is null));
 
     /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
-    private static bool MayRun(ServiceTask task) => task.IsReleased && !task.Status.State.IsTerminal();
+    public static bool MayRun(ServiceTask task) => task.IsReleased && !task.Status.State.IsTerminal();
 
     private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
         state.ByService.Count == state.Services.Count
             ? []
             : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
+
+    private static IEnumerable<ServiceTask> TasksOfExclusiveOneOffs(StateSnapshot state, ServiceId source) =>
+        FeatureIndex.OneOffsOf(state, source).Where(one => one.Spec.Labels.ContainsKey(OneOffLabels.Exclusive))
+            .SelectMany(one => state.TasksOf(one.Id).Values);
 
     /// <summary>A volume that binds a directory has two sources: its name in the engine, and the path.</summary>
     private IEnumerable<string> SourcesOf(ServiceTask task)

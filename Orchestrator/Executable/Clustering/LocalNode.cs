@@ -507,6 +507,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         History = manager.Role.History,
         Plugins = _context.Plugins,
+        OneOffs = manager.Role.OneOffs,
         Stats = manager.Output,
         Streams = manager.Streams,
         Usage = manager.Usage,

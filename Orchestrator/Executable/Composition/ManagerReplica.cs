@@ -6,6 +6,7 @@ using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader.Webhooks;
 using Orchestrator.Manager.Plugins;
@@ -84,6 +85,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public HistoryStore History { get; }
 
+    public OneOffSessions OneOffs { get; } = new();
+
     /// <summary>For everybody but the leader's own work.</summary>
     public IProposer Proposer { get; }
 
@@ -134,6 +137,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         role._leading.Start("cluster keys", role.Keys.RunAsync);
         role._leading.Start("history copy", ct => role.CopyHistoryAsync(identity, ct));
         role._leading.Start("quorum alarm", ct => role.ReportQuorumLossAsync(identity.Current.NodeId, ct));
+        role._leading.Start("one-off jobs",
+            ct => role.OneOffs.SweepAsync(store, role.Proposer, identity.Current.NodeId, context.Time, ct));
         if (context.PluginHost is { } plugins)
             role._leading.Start("plugins", new PluginFollower(plugins, store, role.Proposer, context.Time).RunAsync);
         return role;

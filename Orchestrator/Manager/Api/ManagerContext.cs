@@ -8,6 +8,7 @@ using Orchestrator.Core.Plugins;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Logs;
+using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Api.Usage;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Manager.Leader;
@@ -23,6 +24,8 @@ public sealed record ManagerContext(
     public required INodeStreams Streams { get; init; }
 
     public IPlugins Plugins { get; init; } = NoPlugins.Instance;
+
+    public OneOffSessions OneOffs { get; init; } = new();
 
     /// <summary>Null where no usage is collected.</summary>
     public IUsageSource? Usage { get; init; }
@@ -74,6 +77,27 @@ public sealed record ManagerContext(
         IsScoped = http.RequiredPermission() is not { } permission || PermissionCatalog.IsNamespaced(permission)
             || PermissionCatalog.Find(permission.ToString()) is null,
     };
+
+    /// <param name="condition">gets the whole state</param>
+    /// <returns>false if the condition has not held within the limit</returns>
+    internal async Task<bool> WaitUntilAsync(Func<StateSnapshot, bool> condition, TimeSpan limit, CancellationToken ct)
+    {
+        if (condition(Store.Current))
+            return true;
+        using var timeout = new CancellationTokenSource(limit, Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, ct);
+        try
+        {
+            await foreach (var change in Store.WatchAsync(0, either.Token))
+                if (condition(change.Snapshot))
+                    return true;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            // The caller reports what it has waited for.
+        }
+        return false;
+    }
 
     /// <exception cref="ApiException">the caller lacks the permission in the request's namespace</exception>
     /// <param name="reason">names what needs the permission</param>

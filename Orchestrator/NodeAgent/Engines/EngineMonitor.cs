@@ -156,7 +156,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
             | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers | AgentAbilities.Plugins
             | AgentAbilities.CaRotation | AgentAbilities.UsageReports | AgentAbilities.SecretDrivers
-            | AgentAbilities.DataSafety | AgentAbilities.SafeRestores
+            | AgentAbilities.DataSafety | AgentAbilities.SafeRestores | AgentAbilities.OneOffs
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
     };

@@ -29,6 +29,7 @@ internal sealed class TaskFileStore(string root)
     private const string AccountSuffix = ".account";
     private const string ProvidedSuffix = ".provided";
     private const string UploadsSuffix = ".uploads";
+    private const string ProgramSuffix = ".program";
 
     /// <summary>Between the task's id and the name of an init container or sidecar.</summary>
     private const char MemberSeparator = '+';
@@ -178,6 +179,18 @@ internal sealed class TaskFileStore(string root)
             {
                 throw Refused($"cannot unpack the task's uploaded files: {e.Message}", e);
             }
+    }
+
+    /// <summary>As <see cref="Prepare"/>, for an executable file of the daemon's own.</summary>
+    public TaskFolder PrepareProgram(TaskId task, string target, byte[] content)
+    {
+        if (!IsAvailable)
+            throw Refused("this host has no in-memory file system for the task's program: mount a tmpfs at /run");
+        var file = new FileReference { Id = default, Name = "program", Target = target, Mode = 0b101_101_101 };
+        var folder = new TaskFolder(FolderOf(task) + ProgramSuffix, [], [file]);
+        if (!Directory.Exists(folder.Path))
+            Write(folder, [(file, content)]);
+        return folder;
     }
 
     internal UploadFolder UploadsOf(TaskId task, ContainerSpec container, string member) =>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Core.Logging;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Core.Templating;
@@ -334,6 +335,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 container = container with { OomScoreAdj = OomScoreOf(task) };
             if (agent.Sockets is { } sockets)
                 container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
+            var uploaded = agent.Files.PrepareUploads(container, task.TaskId, member?.Name ?? "");
+            if (task.ServiceLabels.ContainsKey(OneOffLabels.Source))
+                (container, uploaded) = IdleProgram.Install(task.TaskId, container, uploaded, node(), agent.Files);
             return new RuntimeTask(
                 task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
                 task.TaskName, GrantedResources.AddTo(container, task.Granted))
@@ -349,7 +353,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 Shared = SourcesOf(task),
                 Privileges = PrivilegeGate.Grant(agent, task),
                 Files = agent.Files.Prepare(container, context, member?.Name ?? ""),
-                Uploaded = agent.Files.PrepareUploads(container, task.TaskId, member?.Name ?? ""),
+                Uploaded = uploaded,
                 Scratch = Scratch.Plan(task, member, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,

@@ -7,6 +7,14 @@ internal static class TaskAccessRoutes
     public static RouteRow[] Rows =>
     [
         Row("exec", "execInTask", "Run a command in a task"),
+        new("GET /swarmnet/v1/tasks/{id}/exec-new", "execInNewTask", "Run a command in a temporary task")
+        {
+            Description = $"Upgrades to a WebSocket with the subprotocol `{TaskAccessJson.Protocol}`, which exec.md describes. "
+                + "A request without an upgrade only checks the service and the permissions.",
+            Parameters = [new("id", "A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the name, ID or ID prefix of a task.")],
+            Successes = [204],
+            Errors = [400, 404, 409],
+        },
         Row("download", "downloadFromTask", "Read files of a task as a tar archive"),
         Row("upload", "uploadToTask", "Extract a tar archive in a task"),
         Row("port-forward", "connectToTask", "Connect to a TCP port on a task's localhost"),

@@ -6,6 +6,8 @@ namespace Orchestrator.Client.Commands.TaskAccess;
 
 internal static class ExecCommand
 {
+    private const string New = "--new";
+
     /// <summary>The user's way out of a command that ignores Ctrl-C.</summary>
     private const int InterruptsToDisconnect = 3;
 
@@ -18,6 +20,7 @@ internal static class ExecCommand
         Examples =
         [
             "swarmnet exec -it web sh", "swarmnet exec web.2 cat /etc/hosts", "swarmnet exec -i db psql < schema.sql",
+            "swarmnet exec --new web ./manage.py migrate",
         ],
         Usage = "TASK COMMAND [ARG...]",
         MinArguments = 2,
@@ -33,6 +36,7 @@ internal static class ExecCommand
             Flag.List("--env", "Set an environment variable; NAME alone takes the local value", "NAME=value", "-e"),
             Flag.Text("--workdir", "Working directory of the command (default: the task's)", "path", "-w"),
             Flag.Text("--user", "User of the command, as name or UID[:GID] (default: the task's)", "user", "-u"),
+            Flag.Switch(New, "Run in a temporary task with the service's image, variables, secrets and volumes"),
             ContainerFlag.Create(),
         ],
     };
@@ -40,8 +44,7 @@ internal static class ExecCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var request = RequestOf(run);
-        var target = await ContainerFlag.AddressAsync(run, run.Arguments[0], ct);
-        await using var client = await TaskAccessClient.ExecAsync(run.Api, target, request, ct);
+        await using var client = await OpenAsync(run, request, ct);
         using var signals = new SignalQueue();
         using var raw = request is { Tty: true, Stdin: true } ? LocalTerminal.EnterRawMode() : null;
         // Blocked reads and writes cannot be cancelled. Their threads end with the process.
@@ -59,6 +62,18 @@ internal static class ExecCommand
             await life.CancelAsync();
             await ((Task)forwarding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private static async Task<TaskAccessClient> OpenAsync(Invocation run, ExecRequestDto request, CancellationToken ct)
+    {
+        if (!run.IsOn(New))
+            return await TaskAccessClient.ExecAsync(
+                run.Api, await ContainerFlag.AddressAsync(run, run.Arguments[0], ct), request, ct);
+        if (run.Text(ContainerFlag.Name) is { Length: > 0 })
+            throw CliException.Usage($"{New} starts only the main container, so it excludes {ContainerFlag.Name}");
+        return await TaskAccessClient.ExecInNewTaskAsync(
+            run.Api, run.Arguments[0], request,
+            warning => run.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(warning)}"), ct);
     }
 
     private static ExecRequestDto RequestOf(Invocation run)

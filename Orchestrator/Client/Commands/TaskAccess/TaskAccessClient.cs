@@ -30,6 +30,11 @@ internal sealed class TaskAccessClient : IAsyncDisposable
         ApiClient api, TaskAddress target, ExecRequestDto request, CancellationToken ct) =>
         OpenAsync(api, Route(target, "exec"), request, TaskAccessJson.Wire.ExecRequestDto, ct);
 
+    /// <param name="warn">called before the task starts</param>
+    public static Task<TaskAccessClient> ExecInNewTaskAsync(
+        ApiClient api, string target, ExecRequestDto request, Action<string> warn, CancellationToken ct) =>
+        OpenAsync(api, Route(target, "exec-new"), request, TaskAccessJson.Wire.ExecRequestDto, ct, warn);
+
     public static Task<TaskAccessClient> DownloadAsync(
         ApiClient api, TaskAddress target, DownloadRequestDto request, CancellationToken ct) =>
         OpenAsync(api, Route(target, "download"), request, TaskAccessJson.Wire.DownloadRequestDto, ct);
@@ -74,10 +79,25 @@ internal sealed class TaskAccessClient : IAsyncDisposable
         ? ApiQuery.Path(Collection, target, $"/{operation}")
         : throw CliException.Usage($"\"{target}\" is not a valid service or task");
 
+    private static async Task<string> ReadWarningAsync(WebSocket socket, CancellationToken ct)
+    {
+        using var reader = new StreamReader(WebSocketStream.CreateReadableMessageStream(socket));
+        try
+        {
+            return await reader.ReadToEndAsync(ct);
+        }
+        catch (WebSocketException)
+        {
+            return ""; // the channel reports the loss of the connection
+        }
+    }
+
     private static async Task<TaskAccessClient> OpenAsync<T>(
-        ApiClient api, string path, T request, JsonTypeInfo<T> type, CancellationToken ct)
+        ApiClient api, string path, T request, JsonTypeInfo<T> type, CancellationToken ct, Action<string>? warn = null)
     {
         var socket = await api.OpenWebSocketAsync(path, TaskAccessJson.Protocol, ct);
+        if (warn is not null && await ReadWarningAsync(socket, ct) is { Length: > 0 } warning)
+            warn(warning);
         var client = new TaskAccessClient(socket, ct);
         try
         {

@@ -208,6 +208,9 @@ public enum AgentAbilities
 
     /// <summary>It checks repositories, copies a volume for a dump, and lets a database listen before a load.</summary>
     SafeRestores = 67108864,
+
+    /// <summary>It runs an idle program in the tasks of <c>exec --new</c>; else they would run the service's.</summary>
+    OneOffs = 134217728,
 }
 
 public enum NodeState

@@ -159,24 +159,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (await FindLocalAsync(http, name) is { } local)
             await context.Node.Networks!.RemoveAsync(local.Id, http.RequestAborted);
         else
-        {
-            var manager = context.RequireManager(http);
-            await AwaitDetachmentsAsync(manager, name, http.RequestAborted);
-            await NetworkWrites.RemoveAsync(manager, name, http.RequestAborted);
-        }
+            await NetworkWrites.RemoveAsync(context.RequireManager(http), name, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
-    }
-
-    /// <summary>A node reports that a container has left only after its engine has answered the client.</summary>
-    private static async Task AwaitDetachmentsAsync(ManagerContext manager, string name, CancellationToken ct)
-    {
-        for (var round = 0; round < 30; round++)
-        {
-            var users = NetworkUsers.Keeping(manager.State, Lookups.Network(manager.State, name).Id);
-            if (users.Containers.IsEmpty || !users.Services.IsEmpty)
-                return;
-            await Task.Delay(TimeSpan.FromMilliseconds(100), manager.Time, ct);
-        }
     }
 
     private Task ShareAsync(

@@ -14,6 +14,8 @@ internal static class NetworkWrites
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
+    private static readonly TimeSpan DetachmentDelay = TimeSpan.FromSeconds(3);
+
     /// <summary>Users of a network that a refusal names.</summary>
     private const int MostNamed = 10;
 
@@ -43,7 +45,9 @@ internal static class NetworkWrites
         var network = Lookups.Network(manager.State, name);
         NetworkPrivileges.RequireToRemove(manager.Caller, network);
         var id = network.Id;
-        await TasksStopAsync(manager, id, ct);
+        // After either limit, the refusal names the remaining users.
+        await manager.WaitUntilAsync(state => !MayBeDetaching(state, id), DetachmentDelay, ct);
+        await manager.WaitUntilAsync(state => !IsStopping(state, id), Patience, ct);
         await manager.UntilAcceptedAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
     }
 
@@ -76,24 +80,9 @@ internal static class NetworkWrites
                 ErrorCodes.InUse);
     }
 
-    /// <summary>Completes when no task that is to stop holds the network, or when waiting is of no use.</summary>
-    private static async Task TasksStopAsync(ManagerContext manager, NetworkId network, CancellationToken ct)
-    {
-        if (!IsStopping(manager.State.Unscoped, network))
-            return;
-        using var patience = new CancellationTokenSource(Patience, manager.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, ct);
-        try
-        {
-            await foreach (var change in manager.Store.WatchAsync(0, either.Token))
-                if (!IsStopping(change.Snapshot, network))
-                    return;
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
-            // The refusal that follows names those that still run.
-        }
-    }
+    /// <summary>A node reports that a container has left only after its engine has answered the client.</summary>
+    private static bool MayBeDetaching(StateSnapshot state, NetworkId network) =>
+        NetworkUsers.Keeping(state, network) is { Containers.IsEmpty: false, Services.IsEmpty: true };
 
     /// <summary>Only tasks keep it that are told to stop, on nodes that hear it.</summary>
     private static bool IsStopping(StateSnapshot state, NetworkId network)

@@ -1,3 +1,4 @@
+using System.Net.WebSockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -29,6 +30,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet($"{Prefix}/exec", Serve(TaskAccessRequests.Exec)).Requires(Verb.Create, ExecKind);
+        routes.MapGet($"{Prefix}/exec-new", WithWebSockets(ServeInNewTaskAsync)).Requires(Verb.Create, ExecKind);
         routes.MapGet($"{Prefix}/download", Serve(TaskAccessRequests.Download)).Requires(Verb.Read, "task-archive");
         routes.MapGet($"{Prefix}/upload", Serve(TaskAccessRequests.Upload)).Requires(Verb.Update, "task-archive");
         routes.MapGet($"{Prefix}/port-forward", Serve(TaskAccessRequests.Port)).Requires(Verb.Create, "port-forward");
@@ -40,16 +42,15 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         .Requires(Verb.Create, ExecKind);
 
     /// <summary>Only these routes have the middleware, so that it costs other requests nothing.</summary>
-    private RequestDelegate Serve(Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read) => new WebSocketMiddleware(
-        http => ServeAsync(http, read), Options.Create(new WebSocketOptions()), NullLoggerFactory.Instance).Invoke;
+    private static RequestDelegate WithWebSockets(RequestDelegate serve) =>
+        new WebSocketMiddleware(serve, Options.Create(new WebSocketOptions()), NullLoggerFactory.Instance).Invoke;
+
+    private RequestDelegate Serve(Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read) =>
+        WithWebSockets(http => ServeAsync(http, read));
 
     private async Task ServeAsync(HttpContext http, Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read)
     {
-        var hasCredential = http.Features.Get<PageToken>() is not null || http.IsFromUser();
-        // The same-origin policy does not cover WebSockets: any site could reach the API's loopback port.
-        if (!hasCredential && http.Request.Headers.Origin.Count > 0)
-            throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
-        var manager = context.RequireManager(http);
+        var manager = RequireManager(http);
         var state = manager.State;
         var container = http.Argument(ContainerChoice.Parameter);
         var task = TaskTargets.Find(state, http.RouteText("id"), container);
@@ -64,21 +65,57 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
             await Respond.JsonAsync(http, target, TaskAccessJson.Wire.TaskTargetDto);
             return;
         }
+        using var socket = await AcceptAsync(http, task.Key);
+        await new TaskSocket(socket, manager).ServeAsync(
+            json => Task.FromResult((task.NodeId!.Value, In(member, read(task.Id, json)))), http.RequestAborted);
+    }
+
+    private async Task ServeInNewTaskAsync(HttpContext http)
+    {
+        var (manager, target, ct) = (RequireManager(http), http.RouteText("id"), http.RequestAborted);
+        await using var job = OneOffJob.Plan(manager, target, context.Node.Status.NodeId!.Value);
+        if (!http.WebSockets.IsWebSocketRequest)
+        {
+            await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+            return;
+        }
+        using var socket = await AcceptAsync(http, $"{target} (new)");
+        await new TaskSocket(socket, manager) { Greeting = job.Warning ?? "" }.ServeAsync(StartAsync, ct);
+
+        async Task<(NodeId, StreamRequest)> StartAsync(ReadOnlyMemory<byte> json)
+        {
+            var request = TaskAccessRequests.Exec(default, json);
+            var task = await job.StartAsync(ct);
+            return (task.NodeId!.Value, request with { TaskId = task.Id });
+        }
+    }
+
+    /// <summary>The same-origin policy does not cover WebSockets: any site could reach the loopback port.</summary>
+    private ManagerContext RequireManager(HttpContext http)
+    {
+        if (!HasCredential(http) && http.Request.Headers.Origin.Count > 0)
+            throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
+        return context.RequireManager(http);
+    }
+
+    private static bool HasCredential(HttpContext http) =>
+        http.Features.Get<PageToken>() is not null || http.IsFromUser();
+
+    private static Task<WebSocket> AcceptAsync(HttpContext http, string task)
+    {
         if (!http.WebSockets.WebSocketRequestedProtocols.Contains(TaskAccessJson.Protocol))
             throw ApiException.Bad($"the WebSocket must request the subprotocol {TaskAccessJson.Protocol}");
         var logger = http.RequestServices.GetRequiredService<ILoggerFactory>().For("Api.Tasks.TaskAccessEndpoints");
         var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
-        LogAccess(logger, task.Key, caller.Name, permission);
+        LogAccess(logger, task, caller.Name, permission);
         LongBody.Allow(http);
-        using var socket = await http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
+        return http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
         {
             SubProtocol = TaskAccessJson.Protocol,
             KeepAliveInterval = PingInterval,
             // Other clients are local, so their loss is noticed anyway, and one that is suspended keeps its command.
-            KeepAliveTimeout = hasCredential ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
+            KeepAliveTimeout = HasCredential(http) ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
         });
-        await new TaskSocket(socket, manager).ServeAsync(
-            task.NodeId!.Value, json => In(member, read(task.Id, json)), http.RequestAborted);
     }
 
     /// <summary>A forwarded port needs no container: they share the task's network.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net.WebSockets;
+using System.Text;
 using Orchestrator.Core.Primitives.Tunnels;
 using Orchestrator.Core.Serialization;
 
@@ -16,12 +17,19 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
     /// <summary>For the client's request, and for one side to close after the other.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(15);
 
-    /// <param name="read">converts the first message</param>
-    public async Task ServeAsync(NodeId node, Func<ReadOnlyMemory<byte>, StreamRequest> read, CancellationToken aborted)
+    /// <summary>Converts the client's first message to a request for a node.</summary>
+    public delegate Task<(NodeId Node, StreamRequest Request)> RequestReader(ReadOnlyMemory<byte> message);
+
+    /// <summary>A text message that precedes all frames; null for none.</summary>
+    public string? Greeting { get; init; }
+
+    public async Task ServeAsync(RequestReader read, CancellationToken aborted)
     {
         try
         {
-            await using var stream = await OpenAsync(node, read, aborted);
+            if (Greeting is not null)
+                await socket.SendAsync(Encoding.UTF8.GetBytes(Greeting), WebSocketMessageType.Text, true, aborted);
+            await using var stream = await OpenAsync(read, aborted);
             if (stream is not null)
                 await RelayAsync(stream);
         }
@@ -34,17 +42,21 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
     private static bool IsLoss(Exception e) => e is WebSocketException or IOException or OperationCanceledException;
 
     /// <returns>null after the client was sent the reason</returns>
-    private async Task<NodeStream?> OpenAsync(
-        NodeId node, Func<ReadOnlyMemory<byte>, StreamRequest> read, CancellationToken aborted)
+    private async Task<NodeStream?> OpenAsync(RequestReader read, CancellationToken aborted)
     {
         TaskFrame error;
         try
         {
-            return await manager.Streams.OpenAsync(node, read(await ReadRequestAsync()), aborted);
+            var (node, request) = await read(await ReadRequestAsync());
+            return await manager.Streams.OpenAsync(node, request, aborted);
         }
         catch (ApiException e)
         {
             error = TaskFrame.Error(TaskFailure.Failed, e.Message);
+        }
+        catch (ProposalException e)
+        {
+            error = TaskFrame.Error(TaskFailure.Unavailable, e.Message);
         }
         catch (NodeStreamException e)
         {

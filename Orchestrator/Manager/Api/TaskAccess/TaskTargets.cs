@@ -28,6 +28,17 @@ internal static class TaskTargets
             .FirstOrDefault()
         ?? throw NotRunning(state, text);
 
+    /// <summary>For <c>exec --new</c>, which needs no running task.</summary>
+    /// <returns>with the newest placed task of the lowest slot that the text selects, if there is one</returns>
+    public static (Service Service, ServiceTask? Model) FindService(StateSnapshot state, string text)
+    {
+        var tasks = Candidates(state, text).ToList();
+        var model = tasks.Where(task => task.NodeId is not null).OrderBy(task => task.Desired > TaskState.Complete)
+            .ThenBy(task => task.Slot).ThenByDescending(task => task.Meta.CreatedAt).FirstOrDefault();
+        model ??= tasks.MinBy(task => task.Slot);
+        return (Lookups.Service(state, model?.ServiceId.Value ?? text), model);
+    }
+
     public static string NameOf(StateSnapshot state, ServiceTask task) =>
         state.Services.GetValueOrDefault(task.ServiceId.Value) is { } service
             ? TaskMapper.NameOf(service.Spec, task)
@@ -38,7 +49,8 @@ internal static class TaskTargets
         var service = Candidates(state, text).Select(task => state.Service(task.ServiceId)).FirstOrDefault()
             ?? state.ServiceNamed(text);
         var command = service is null ? "swarmnet service ls" : $"swarmnet service ps {service.Spec.Name}";
-        return ApiException.Conflict($"{text} has no running task: check its state with \"{command}\"");
+        return ApiException.Conflict($"{text} has no running task: check its state with \"{command}\""
+            + (service is null ? "" : ", or run a command in a new task with \"swarmnet exec --new\""));
     }
 
     private static IEnumerable<ServiceTask> WithContainer(StateSnapshot state, List<ServiceTask> tasks, string name)

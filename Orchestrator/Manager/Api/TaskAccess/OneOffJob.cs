@@ -1,0 +1,71 @@
+using Orchestrator.Control.Jobs;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Primitives.Templates;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Services;
+
+namespace Orchestrator.Manager.Api.TaskAccess;
+
+/// <summary>Creates the job of one <c>exec --new</c>, and removes it at the end of the session.</summary>
+internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPlan plan) : IAsyncDisposable
+{
+    /// <summary>For a node that takes the task, and for the last task of a crashing service to end.</summary>
+    private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Includes the pull of the image.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(10);
+
+    public string? Warning => plan.Warning;
+
+    /// <param name="target">see <see cref="TaskTargets.Find"/></param>
+    /// <exception cref="ApiException">there is no such service, or the caller may not copy it</exception>
+    public static OneOffJob Plan(ManagerContext manager, string target, NodeId self)
+    {
+        var state = manager.State;
+        var (source, model) = TaskTargets.FindService(state, target);
+        manager.Audit?.Name = source.Spec.Name;
+        manager.Require(new Permission(Verb.Create, "service"), "the command runs in a temporary service");
+        ServicePrivileges.RequireControl(manager, state, source);
+        ClusterLevel.Require(manager, Formats.Version05, "commands in new tasks");
+        var suffix = $"-exec-{manager.Ids.Next()[..6]}";
+        var name = source.Spec.Name[..Math.Min(source.Spec.Name.Length, Limits.NameLength - suffix.Length)] + suffix;
+        try
+        {
+            return new(manager, source, OneOffPlan.For(state, source, model, name, self, manager.Time.GetUtcNow()));
+        }
+        catch (TemplateException e)
+        {
+            throw ApiException.Conflict($"service {source.Spec.Name}: template: {e.Message}");
+        }
+    }
+
+    /// <returns>the running task</returns>
+    /// <exception cref="ApiException">it is refused, or does not start</exception>
+    public async Task<ServiceTask> StartAsync(CancellationToken ct)
+    {
+        manager.OneOffs.Open(plan.Spec.Name);
+        var (id, _) = await ServiceWrites.CreateAsync(manager, plan.Spec, source.RegistryAuth, ct);
+        if (await manager.WaitUntilAsync(state => TaskOf(state)?.NodeId is not null, PlacementTimeout, ct))
+            await manager.WaitUntilAsync(
+                state => TaskOf(state) is not { Status.State: < TaskState.Running, Desired: <= TaskState.Complete },
+                StartTimeout, ct);
+        var task = TaskOf(manager.State);
+        if (task is not { Status.State: TaskState.Running })
+        {
+            var reason = task?.Status is { Error.Length: 0 } status ? status.Message : task?.Status.Error;
+            throw ApiException.Conflict($"the new task did not start: {reason ?? "it was removed"}");
+        }
+        // The leader may have released a task before it saw the job.
+        if (plan.IsExclusive && !await manager.WaitUntilAsync(IsAlone, PlacementTimeout, ct))
+            throw ApiException.Conflict($"service {source.Spec.Name} has started again: repeat the command");
+        return task;
+
+        ServiceTask? TaskOf(StateSnapshot state) => state.TasksOf(id).Values.MinBy(one => one.Meta.CreatedAt);
+    }
+
+    public async ValueTask DisposeAsync() => await manager.OneOffs.CloseAsync(manager, plan.Spec.Name);
+
+    private bool IsAlone(StateSnapshot state) => !state.TasksOf(source.Id).Values.Any(WriterGate.MayRun);
+}

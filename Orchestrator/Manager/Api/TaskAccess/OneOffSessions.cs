@@ -1,0 +1,60 @@
+using System.Collections.Concurrent;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Api.TaskAccess;
+
+/// <summary>
+/// The sessions of <c>exec --new</c> on this manager. Removes the jobs that have lost theirs, as in a daemon's crash.
+/// </summary>
+public sealed class OneOffSessions
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    /// <summary>By the name of the job.</summary>
+    private readonly ConcurrentDictionary<string, bool> _open = new(StringComparer.Ordinal);
+
+    public async Task SweepAsync(
+        StateStore store, IProposer proposer, NodeId self, TimeProvider time, CancellationToken ct)
+    {
+        while (true)
+        {
+            await Task.Delay(Interval, time, ct);
+            foreach (var job in Abandoned(store.Current, self))
+                await TryRemoveAsync(proposer, job, time, ct);
+        }
+    }
+
+    internal void Open(string job) => _open[job] = true;
+
+    /// <summary>If the removal fails, a sweep repeats it.</summary>
+    internal async Task CloseAsync(ManagerContext manager, string job)
+    {
+        _open.TryRemove(job, out _);
+        if (manager.State.ServiceNamed(job) is { } service)
+            await TryRemoveAsync(manager.Proposer, service, manager.Time, CancellationToken.None);
+    }
+
+    internal IEnumerable<Service> Abandoned(StateSnapshot state, NodeId self) =>
+        from job in FeatureIndex.OneOffs(state)
+        let owner = new NodeId(job.Spec.Labels.GetValueOrDefault(OneOffLabels.Manager, ""))
+        where owner == self
+            ? !_open.ContainsKey(job.Spec.Name)
+            : state.Node(owner) is not { IsDown: false, Spec.Role: NodeRole.Manager }
+        select job;
+
+    private static async Task TryRemoveAsync(IProposer proposer, Service job, TimeProvider time, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(Interval, time);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            var removal = Transaction.Of([Change.Delete(job)]) with { At = time.GetUtcNow() };
+            await proposer.ProposeAsync(removal, life.Token);
+        }
+        catch (Exception e) when (e is ProposalException or OperationCanceledException)
+        {
+            ct.ThrowIfCancellationRequested();
+        }
+    }
+}

@@ -1,0 +1,26 @@
+using System.Runtime.InteropServices;
+using Orchestrator.Core.Names;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Orchestrator.NodeAgent.Secrets;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>The main process of a task that only waits for commands. An image need not have any such program.</summary>
+internal static class IdleProgram
+{
+    private const string Target = "/.swarmnet-idle";
+
+    /// <param name="mounted">the container's read-only uploads</param>
+    public static (ContainerSpec Container, TaskFolder? Mounted) Install(
+        TaskId task, ContainerSpec container, TaskFolder? mounted, NodeDescription node, TaskFileStore files)
+    {
+        if (!node.RunsImages)
+            return (container with { Command = ["/bin/sleep"], Args = ["infinity"] }, mounted);
+        var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
+            ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
+        var own = files.PrepareProgram(task, Target, program);
+        var all = (mounted ?? own with { Configs = [] }) with { Unpacked = [.. mounted?.Unpacked ?? [], .. own.Files] };
+        return (container with { Command = [Target], Args = [] }, all.Probed());
+    }
+}
