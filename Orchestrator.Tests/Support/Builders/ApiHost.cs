@@ -98,7 +98,7 @@ internal sealed class ApiHost : IAsyncDisposable
         }
         Context.Manager = new ManagerContext(Store, Proposer, Group, Logs, TimeProvider.System, ids)
         {
-            Stats = null!, Streams = null!, Resolver = (_, _) => Task.FromResult<IPAddress[]?>(null),
+            Stats = null!, Streams = new UnreachableNodes(), Resolver = (_, _) => Task.FromResult<IPAddress[]?>(null),
         };
         return this;
     }

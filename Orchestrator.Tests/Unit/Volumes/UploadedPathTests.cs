@@ -17,6 +17,7 @@ public sealed class UploadedPathTests
     private readonly string _home = Directory.CreateTempSubdirectory("swarmnet-checkouts-").FullName;
     private ApiHost _host = null!;
     private TestUser _user = null!;
+    private int _umask = 0b000_010_010;
 
     private static string Oversized => RandomNumberGenerator.GetHexString(1_200_000);
 
@@ -90,8 +91,94 @@ public sealed class UploadedPathTests
     public async Task A_volume_that_started_empty_gets_no_files_from_another_laptop()
     {
         await DeployAsync("./data:/etc/d", "");
-        Assert.That(await DeployAsync("./data:/etc/d", "data/a=1"), Does.Contain("./data are not uploaded"));
+        var refused = await RunAsync("./data:/etc/d", "data/a=1");
+        Assert.That(refused, Has.Property("ExitCode").Not.Zero.And.Property("Error").Contain("started without files"));
+        Assert.That(await DeployAsync("./data:/etc/d", $"data/a={Oversized}"), Does.Contain("keeps its data"));
         Assert.That(App.Revision, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task Files_deleted_from_a_read_only_folder_are_deleted_in_the_tasks([Values("./conf:/c:ro", "./conf:/etc/c")] string volumes)
+    {
+        await DeployAsync(volumes, "conf/a=1");
+        Assert.That(await DeployAsync(volumes, ""), Does.Contain("keep the files"));
+        Assert.That(Files, Does.EndWith("/c/a=1"));
+        await DeployAsync(volumes, "conf/.gitkeep=");
+        Assert.That((Mounts, Files), Is.EqualTo(("", "")));
+        await DeployAsync(volumes, "conf/b=2");
+        Assert.That(Files, Does.EndWith("/c/b=2"));
+    }
+
+    [Test]
+    public async Task Adding_ro_turns_a_volume_into_an_upload_and_removing_it_returns_to_the_volume([Values("", "site/a=1")] string first)
+    {
+        await DeployAsync("./site:/s", first);
+        Assert.That(await DeployAsync("./site:/s:ro", "site/a=2"), Does.Contain("Volume shop_path.site keeps what tasks wrote"));
+        Assert.That((Mounts, Files), Is.EqualTo(("", "/s/a=2")));
+        await _host.ApplyAsync(Change.Create(new Volume { Id = "0123456789", Name = "shop_path.site", EngineName = "shop_path.site", NodeId = FakeNode.Id }));
+        Assert.That(await DeployAsync("./site:/s:ro", ""), Does.Contain("keep the files"));
+        Assert.That(Mounts, Is.Empty);
+        Assert.That(await DeployAsync("./site:/s", ""), Does.Contain("./site -> volume shop_path.site"));
+        Assert.That(Mounts, Is.EqualTo("shop_path.site:/s"));
+    }
+
+    [TestCase("./data:/d", "../data:/d")]
+    [TestCase("../data:/d", "./data:/d")]
+    [TestCase("./data:/d", "./deploy/data:/d")]
+    [TestCase(".:/d", "..:/d")]
+    [TestCase("./data:/d ./data/wal:/w", "../data:/d ../data/wal:/w")]
+    public async Task A_moved_Compose_file_keeps_the_data(string before, string after)
+    {
+        await DeployAsync(before, "");
+        var mounts = Mounts;
+        await DeployAsync(after, "");
+        await DeployAsync(after, "");
+        Assert.That(Mounts, Is.EqualTo(mounts));
+    }
+
+    [Test]
+    public async Task A_moved_path_is_read_from_its_new_place()
+    {
+        await DeployAsync("./data:/d", "data/a=1");
+        await DeployAsync("./deploy/data:/d", "deploy/data/a=2");
+        Assert.That((Mounts, Files), Is.EqualTo(("shop_path.data:/d", "/d/a=2")));
+    }
+
+    [Test]
+    public async Task Another_folder_gets_another_volume()
+    {
+        await DeployAsync("./16/data:/d", "");
+        Assert.That(await DeployAsync("./17/data:/d", ""), Does.Contain("kept, but not copied"));
+        Assert.That(Mounts, Is.EqualTo("shop_path.17.data:/d"));
+    }
+
+    [Test]
+    public async Task A_moved_path_of_a_removed_stack_does_not_start_empty()
+    {
+        await _host.ApplyAsync(Change.Create(new Volume { Id = "0123456789", Name = "shop_path.data", EngineName = "shop_path.data", NodeId = FakeNode.Id }));
+        Assert.That((await RunAsync("../data:/d", "")).Error, Does.Contain("would start without the data in volume shop_path.data"));
+        Assert.That(_host.State.Services, Is.Empty);
+    }
+
+    [Test]
+    public async Task Another_umask_replaces_no_task([Values("022", "002", "077")] string first, [Values("022", "002", "027")] string second)
+    {
+        _umask = Convert.ToInt32(first, 8);
+        await DeployAsync("./conf:/c:ro ./b:/c/b", "conf/x/a=1 b=2");
+        _umask = Convert.ToInt32(second, 8);
+        await DeployAsync("./conf:/c:ro ./b:/c/b", "conf/x/a=1 b=2");
+        Assert.That(App.Revision, Is.EqualTo(1));
+        await DeployAsync("./conf:/c:ro ./b:/c/b", "conf/x/a=3 b=2");
+        Assert.That(Files, Does.Contain("/c/x/a=3"));
+    }
+
+    [TestCase("600", "644"), TestCase("644", "600"), TestCase("664", "644"), TestCase("644", "755")]
+    public async Task A_changed_mode_is_deployed(string before, string after)
+    {
+        await DeployAsync("./a:/a", $"a=1={before}");
+        await DeployAsync("./a:/a", $"a=1={after}");
+        var entry = FileBundle.Unpack(_host.State.Secrets[Container.Secrets.Single().Id.Value].Data.ToArray()).Single();
+        Assert.That(Convert.ToString((int)entry.Mode, 8), Is.EqualTo(after));
     }
 
     [TestCase("./data/db:/d:ro", "shop_path.data.db:/d:ro")]
@@ -163,14 +250,14 @@ public sealed class UploadedPathTests
     }
 
     [Test]
-    public async Task An_oversized_path_refuses_only_its_first_deployment()
+    public async Task An_oversized_path_is_refused()
     {
         var large = $"data/a={Oversized}";
         var before = _host.State.Index;
         Assert.That((await RunAsync("./data:/d", large)).Error, Does.Contain("./data cannot be uploaded: it exceeds the limit of 500 KiB"));
         Assert.That(_host.State.Index, Is.EqualTo(before));
         await DeployAsync("./data:/d", "data/a=1");
-        Assert.That(await DeployAsync("./data:/d", large), Does.Contain("keeps its data"));
+        Assert.That((await RunAsync("./data:/d", large)).Error, Does.Contain("./data cannot be uploaded"));
         Assert.That(App.Revision, Is.EqualTo(1));
     }
 
@@ -249,15 +336,21 @@ public sealed class UploadedPathTests
 
     private Task<CliOutcome> RunAsync(string volumes, string local)
     {
-        var folder = Directory.CreateDirectory(Path.Join(_home, Path.GetRandomFileName())).FullName;
+        var folder = Directory.CreateDirectory(Path.Join(_home, Path.GetRandomFileName(), "project")).FullName;
         File.WriteAllText(
             Path.Join(folder, "compose.yaml"),
             $"services: {{app: {{image: app, volumes: ['{string.Join("', '", volumes.Split(' '))}']}}}}");
+        Dictionary<string, int> modes = [];
         foreach (var parts in local.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(file => file.Split('=')))
         {
             Directory.CreateDirectory(Path.GetDirectoryName(Path.Join(folder, parts[0]))!);
             File.WriteAllText(Path.Join(folder, parts[0]), parts[1]);
+            if (parts is [var name, _, var mode])
+                modes[Path.Join(folder, name)] = Convert.ToInt32(mode, 8);
         }
+        foreach (var path in Directory.EnumerateFileSystemEntries(folder, "*", SearchOption.AllDirectories))
+            File.SetUnixFileMode(
+                path, (UnixFileMode)modes.GetValueOrDefault(path, (File.Exists(path) ? 0b110_110_110 : 0b111_111_111) & ~_umask));
         return _user.RunLineAsync(
             "stack deploy -d --resolve-image never shop", context => context with { Folder = folder, ReadFile = File.ReadAllBytes });
     }

@@ -19,6 +19,9 @@ public sealed record StackPlan
 
     public ImmutableArray<PlannedBackup> Backups { get; init; } = [];
 
+    /// <summary>The names of the services that the files define, but whose profiles are not enabled.</summary>
+    public ImmutableHashSet<string> DisabledServices { get; init; } = [];
+
     public bool IsFromManifests { get; init; }
 
     /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
@@ -30,6 +33,9 @@ public sealed record StackPlan
     /// <summary>Host paths that are relative or inside the project folder, each with its relative form.</summary>
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>The volumes of project paths for which the client has files.</summary>
+    public ImmutableHashSet<string> SeededVolumes { get; init; } = [];
 
     /// <summary>Sources of mounts with <c>rw</c> or <c>read_only: false</c>.</summary>
     public ImmutableHashSet<string> ExplicitlyWritable { get; init; } = [];
@@ -55,6 +61,9 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlac
 /// <param name="Arguments">of <c>docker build</c></param>
 public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments)
 {
+    /// <summary>The builds of the <c>service:</c> contexts, which must precede this one.</summary>
+    public ImmutableArray<PlannedBuild> Bases { get; init; } = [];
+
     /// <summary>For the environment of <c>docker build</c>: the values of secrets.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = ImmutableDictionary<string, string>.Empty;
 }

@@ -11,6 +11,12 @@ public sealed record PathBindRequestDto
     /// <summary>For each absolute source to bind, its path relative to the project folder.</summary>
     public IReadOnlyDictionary<string, string>? Paths { get; set; }
 
+    /// <summary>
+    /// Other sources, which are bound only for new services that write to them. Each has the host names of the nodes
+    /// where it has content.
+    /// </summary>
+    public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
+
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
     public bool Local { get; set; }
 
@@ -60,6 +66,9 @@ public sealed record PathNodesDto
 {
     /// <summary>Host names.</summary>
     public IReadOnlyList<string> Nodes { get; set; } = [];
+
+    /// <summary>Nodes have responded, and none has a socket, a device or a shared file system at these paths.</summary>
+    public bool OnLocalDisk { get; set; }
 }
 
 [JsonSerializable(typeof(PathNodesDto))]

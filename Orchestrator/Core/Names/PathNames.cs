@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Names;
 /// </summary>
 internal static class PathNames
 {
-    private const string Project = "./.";
+    public const string Project = "./.";
 
     /// <summary>Of a secret.</summary>
     private const int MaxLength = 64;

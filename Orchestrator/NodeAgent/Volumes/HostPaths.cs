@@ -1,9 +1,25 @@
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.Core.Primitives.Linux;
+
 namespace Orchestrator.NodeAgent.Volumes;
 
 /// <summary>Responds to a <see cref="PathStreamRequest"/>.</summary>
 internal static class HostPaths
 {
-    public static PathReport Examine(IEnumerable<string> paths) => new() { HasAll = paths.All(HasContent) };
+    public static PathReport Examine(IEnumerable<string> paths) =>
+        new() { HasAll = paths.All(HasContent), OnLocalDisk = paths.All(IsOnLocalDisk) };
+
+    private static bool IsOnLocalDisk(string path)
+    {
+        try
+        {
+            return PortableFiles.Stat(path, followsLink: true)?.Kind != PathKind.Special && !FileSystems.IsShared(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>An engine leaves an empty folder where a container has mounted a missing path.</summary>
     private static bool HasContent(string path)

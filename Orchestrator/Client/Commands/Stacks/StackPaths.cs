@@ -26,28 +26,38 @@ internal static class StackPaths
             .Concat(deployed.BindMounts(plan)).ToList();
         if (deployed.Bindings.AcceptsUploads)
         {
+            plan = MovedPaths.KeepNames(run, plan, deployed);
             var uses = await PathChoice.ChooseAsync(run, plan, deployed, onNodes, ct);
             var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
             var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Refused], ct);
             if (synced.Count > 0)
                 uploads = new PathUploads(run, plan, deployed, uses.FindAll(use => !synced.Contains(use))).Prepare();
-            plan = uploads.Apply();
+            plan = await UploadModes.KeepAsync(run, uploads.Apply(), uploads.Trees, ct);
         }
         return KeepBindSources(run, plan, onNodes);
     }
 
     /// <summary>After the deployment has converged: only a volume's node knows whether it has data.</summary>
-    public static async Task WarnOfUnappliedFilesAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    /// <exception cref="CliException">tasks run on other files than those that this command has sent</exception>
+    public static async Task RequireAppliedFilesAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
+        List<string> failures = [];
         foreach (var step in steps.Services.Where(step => step.Wanted.TaskTemplate.Containers().Any(
             container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload))))
         {
             var tasks = await run.Api.ListTasksAsync([new("service", step.Name), new("desired-state", "running")], ct);
-            var unapplied = tasks.Select(task => task.Status)
-                .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status));
-            foreach (var notice in unapplied.Select(status => status.Notice).Distinct())
-                run.Error.WriteLine($"Warning: {step.Name}: {notice}. To change these files, use swarmnet cp.");
+            var notices = tasks.Select(task => task.Status)
+                .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))
+                .Select(status => $"{step.Name}: {status.Notice}").Distinct().ToList();
+            if (step.Wanted.Mounts().Any(mount => steps.SeededVolumes.Contains(mount.Source ?? "")))
+                failures.AddRange(notices);
+            else
+                ServiceUpdateCalls.Warn(run, notices);
         }
+        if (failures.Count > 0)
+            throw new CliException(
+                ExitCode.NotConverged, "tasks do not have the local files of their project paths",
+                string.Join('\n', failures), PathUploads.Remedies);
     }
 
     /// <summary>In another checkout, <c>./data</c> is another absolute path, which does not have the data.</summary>
@@ -91,12 +101,13 @@ internal static class StackPaths
     public static PathBindRequestDto? BindRequest(Invocation run, StackSteps steps)
     {
         var paths = steps.ProjectPaths.RemoveRange(steps.ProjectPaths.Keys.Where(run.Context.IsOnSharedFileSystem));
-        if (paths.IsEmpty)
+        if (paths.IsEmpty && steps.AbsolutePaths.Count == 0)
             return null;
         return new PathBindRequestDto
         {
             Services = [.. steps.Services.Select(step => step.Wanted)],
             Paths = paths,
+            AbsolutePaths = steps.AbsolutePaths.Count == 0 ? null : steps.AbsolutePaths,
             Local = IsLocal(run, steps.Folder),
             Hostname = run.Context.SshDestination().Split('@')[^1],
         };
@@ -122,12 +133,16 @@ internal static class StackPaths
         }
         catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
         {
-            run.Error.WriteLine($"Warning: {paths.Keys.First()} is not bound to a node, so a task may start on a node "
+            var first = paths.Keys.Concat(steps.AbsolutePaths.Keys).First();
+            run.Error.WriteLine($"Warning: {first} is not bound to a node, so a task may start on a node "
                 + $"without its data: {(e.Status == 403 ? e.Message : "a manager runs an older version")}. "
                 + "Use a placement constraint.");
             return steps.NewFolders;
         }
         ServiceUpdateCalls.Warn(run, bound.Warnings);
+        foreach (var path in bound.Paths.Where(path => steps.AbsolutePaths.ContainsKey(path.Source)))
+            run.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
+                + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs."));
         var sources = paths.Keys.Select(Normalize).ToHashSet();
         sources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
         var elsewhere = bound.Paths.Where(path => sources.Contains(path.Source)).ToList();

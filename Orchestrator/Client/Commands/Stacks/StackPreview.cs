@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Stacks.Backups;
+using Orchestrator.Client.Commands.Stacks.Paths;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;
 
@@ -19,6 +20,11 @@ internal static class StackPreview
         plan = await LegacyAliases.OmitAsync(run, plan, state, ct);
         var steps = StackSteps.Between(plan, state, prunes);
         ServiceUpdateCalls.Warn(run, RenamedData.Check(plan, state, steps));
+        var disabled = state.Services.Select(one => one.Spec.Name!).Where(plan.DisabledServices.Contains);
+        foreach (var kept in prunes ? disabled : [])
+            run.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
+                + $"enabled. To remove it, run: swarmnet service rm {kept}");
+        steps = steps with { AbsolutePaths = await AbsolutePaths.FindAsync(run, steps, ct) };
         await OneShotRetries.AddAsync(run, steps, ct);
         return new(run, plan, await CheckAsync(run, plan, state, steps, ct));
     }

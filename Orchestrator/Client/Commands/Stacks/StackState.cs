@@ -126,7 +126,7 @@ internal sealed record StackState
     /// The data of a secret is never shown. An update with the labels that it has changes nothing, and is refused when
     /// the data is another.
     /// </summary>
-    private static async Task<bool> HasAsync(
+    public static async Task<bool> HasAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
         if ((wanted.Driver ?? secret.Spec.Driver) is not null)

@@ -53,6 +53,13 @@ internal sealed record StackSteps
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <inheritdoc cref="PathBindRequestDto.AbsolutePaths"/>
+    public IReadOnlyDictionary<string, IReadOnlyList<string>> AbsolutePaths { get; init; } =
+        ImmutableDictionary<string, IReadOnlyList<string>>.Empty;
+
+    /// <inheritdoc cref="StackPlan.SeededVolumes"/>
+    public ImmutableHashSet<string> SeededVolumes { get; init; } = [];
+
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(step => !step.IsChange)
         && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None)
         && Names.All(step => !step.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
@@ -94,6 +101,7 @@ internal sealed record StackSteps
             UndeclaredBackups = Undeclared(plan, state),
             Folder = plan.Folder,
             ProjectPaths = plan.ProjectPaths,
+            SeededVolumes = plan.SeededVolumes,
             NewFolders = plan.LocalFolders.RemoveAll(folder =>
                 state.Services.Any(service => service.Spec.Mounts().Any(mount => mount.Source == folder))),
         };
@@ -103,7 +111,9 @@ internal sealed record StackSteps
     /// <summary>Also removes everything of the stack that the plan does not have.</summary>
     public StackSteps Pruning(StackPlan plan, StackState state)
     {
-        var services = plan.Services.Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        // As in Docker Compose, a profile that is not enabled makes no orphans.
+        var services = plan.Services.Select(service => service.Spec.Name).Concat(plan.DisabledServices)
+            .ToHashSet(StringComparer.Ordinal);
         var names = plan.ServiceNames.Select(name => name.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return this with
         {

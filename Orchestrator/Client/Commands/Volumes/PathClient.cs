@@ -24,18 +24,18 @@ internal static class PathClient
         }
     }
 
-    /// <returns>the nodes with all the paths; none if the caller may not mount them, or before version 0.5</returns>
-    public static async Task<IReadOnlyList<string>> FindPathsAsync(
+    /// <returns>nothing if the caller may not mount the paths, or before version 0.5</returns>
+    public static async Task<PathNodesDto> FindPathsAsync(
         this ApiClient api, IEnumerable<string> paths, CancellationToken ct)
     {
         try
         {
             var query = ApiQuery.With($"{Collection}/nodes", [.. paths.Select(path => ("path", (string?)path))]);
-            return (await api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct)).Nodes;
+            return await api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct);
         }
         catch (CliException e) when (IsUnsupported(e) || e.Status == 403)
         {
-            return [];
+            return new();
         }
     }
 

@@ -17,4 +17,7 @@ public sealed record PathReport
 
     /// <summary>Each path is a file, or a folder that is not empty.</summary>
     [Key(0)] public bool HasAll { get; init; }
+
+    /// <summary>No path is a socket or a device, or would be on a shared file system.</summary>
+    [Key(1)] public bool OnLocalDisk { get; init; }
 }

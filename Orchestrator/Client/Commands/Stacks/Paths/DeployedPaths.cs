@@ -52,6 +52,28 @@ internal sealed class DeployedPaths(
 
     public bool HasVolume(string volume) => _volumes.Contains(volume) || _mounted.Contains(volume);
 
+    public bool HasVolumeOf(string name) => VolumeOf(name) is not null;
+
+    public string? VolumeOf(string name) =>
+        Array.Find([PathNames.FileVolumeOf(stack, name), PathNames.ObjectOf(stack, name)], HasVolume);
+
+    /// <returns>the project path that a service has in a volume at this target, or null</returns>
+    public string? VolumePathAt(string service, string target)
+    {
+        var mount = services.Find(spec => spec.Name == service)?.Mounts()
+            .FirstOrDefault(one => one.Target == Path.TrimEndingDirectorySeparator(target));
+        if (mount?.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is not { } root)
+            return null;
+        var isWhole = mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, root);
+        return isWhole ? root : Path.Join(root == PathNames.Project ? "." : root, mount.VolumeOptions.Subpath);
+    }
+
+    public bool IsMounted(string volume) => _mounted.Contains(volume);
+
+    /// <returns>the names of services</returns>
+    public IEnumerable<string?> WritersOf(string volume) => services
+        .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
+
     /// <summary>Where services have the uploaded files of a path.</summary>
     /// <param name="service">null for all</param>
     public IEnumerable<FileTargetDto> UploadsOf(string name, string? service = null) =>
@@ -68,7 +90,7 @@ internal sealed class DeployedPaths(
     [
         .. names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths)
             .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>())
-            .Where(path => HasVolume(PathNames.ObjectOf(stack, path)) || HasVolume(PathNames.FileVolumeOf(stack, path)))
+            .Where(HasVolumeOf)
             .Where(path => names.Any(name => PathNames.Overlap(name, path))),
     ];
 

@@ -10,6 +10,10 @@ internal sealed class LocalTree
     private const UnixFileMode FolderMode = (UnixFileMode)0b111_101_101;
 
     private readonly Dictionary<string, BundleEntry> _entries = new(StringComparer.Ordinal);
+
+    /// <summary>The entries whose modes come from the local file system.</summary>
+    private readonly HashSet<string> _local = new(StringComparer.Ordinal);
+
     private long _bytes;
 
     /// <summary>Null if the path does not exist.</summary>
@@ -69,6 +73,14 @@ internal sealed class LocalTree
             _entries[name] = isFile ? entry with { Mode = (UnixFileMode)0b110_100_100 } : entry;
     }
 
+    /// <summary>The bundle of a checkout with another umask. Entries that somebody gave a mode keep it.</summary>
+    public byte[] PackAsWith(UnixFileMode ownUmask, UnixFileMode otherUmask) => FileBundle.Pack(
+    [
+        .. _entries.Values.Select(entry => _local.Contains(entry.Name) && entry.Mode == ModeWith(entry, ownUmask)
+            ? entry with { Mode = ModeWith(entry, otherUmask) }
+            : entry),
+    ]);
+
     /// <returns>null if there is a <see cref="Problem"/></returns>
     public byte[]? Pack()
     {
@@ -80,6 +92,9 @@ internal sealed class LocalTree
         Problem = TooLarge;
         return null;
     }
+
+    private static UnixFileMode ModeWith(BundleEntry entry, UnixFileMode umask) =>
+        (entry.Mode.HasFlag(UnixFileMode.UserExecute) ? FileBundle.Permissions : UploadModes.ReadAndWrite) & ~umask;
 
     private void Add(CliContext host, string path, string name, FileFacts? facts, IReadOnlyCollection<string> excluded)
     {
@@ -95,6 +110,8 @@ internal sealed class LocalTree
             _ => new(name, BundleKind.Folder, mode, []),
         };
         _bytes += _entries[name].Content.Length;
+        if (facts.Kind != PathKind.Link)
+            _local.Add(name);
         if (facts.Kind != PathKind.Directory)
             return;
         foreach (var child in host.ListFolder(path) ?? [])

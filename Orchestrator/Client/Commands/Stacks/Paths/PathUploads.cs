@@ -7,6 +7,12 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// <param name="uses">the result of <see cref="PathChoice"/></param>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
+    /// <summary>For a volume that does not take the local files.</summary>
+    public const string Remedies = "If the image has these files, remove the mount. If tasks only read them, add :ro. "
+        + "If the volume holds data, delete the local files, or mount the volume by its name with \"external: true\". "
+        + "To start again with the local files, remove the service and the volume.";
+
+    private const string KnownPaths = "Project paths:";
     private const string EmptyVolumes = "These paths become volumes:";
 
     private const string SeededVolumes = "These paths become volumes, which get the local files until a task writes "
@@ -22,10 +28,15 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private readonly Dictionary<PathRoot, PlannedFile> _secrets = [];
     private readonly List<(PathRoot Root, ComposeProblem Error)> _refusals = [];
     private readonly List<string> _warnings = [];
+    private readonly List<ComposeProblem> _errors = [];
     private readonly List<(string Heading, string Path)> _notes = [];
 
     /// <summary>The paths that are too large or unreadable, for which <see cref="Apply"/> throws.</summary>
     public IEnumerable<PathRoot> Refused => _refusals.Select(refusal => refusal.Root);
+
+    /// <summary>The content of each upload that is sent, by the name of its secret.</summary>
+    public IReadOnlyDictionary<string, LocalTree> Trees => _secrets.Where(pair => pair.Value.Request is not null)
+        .ToDictionary(pair => pair.Value.Name, pair => pair.Key.Tree);
 
     /// <summary>People rarely add <c>ro</c> to configuration, which as a volume would tie tasks to a node.</summary>
     public static bool IsConfiguration(StackPlan plan, IEnumerable<PathUse> writers, LocalTree tree) =>
@@ -49,8 +60,9 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     public StackPlan Apply()
     {
         _warnings.ForEach(warning => run.Error.WriteLine($"Warning: {warning}"));
-        if (_refusals.Count > 0)
-            throw ComposeFiles.Refusal(ExitCode.Usage, [.. _refusals.Select(one => one.Error)], areManifests: false);
+        ComposeProblem[] errors = [.. _refusals.Select(one => one.Error), .. _errors];
+        if (errors.Length > 0)
+            throw ComposeFiles.Refusal(ExitCode.Usage, errors, areManifests: false);
         foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
             run.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
         foreach (var use in uses)
@@ -61,6 +73,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return plan with
         {
             Secrets = plan.Secrets.AddRange(_secrets.Values),
+            SeededVolumes = [.. _roots.Where(root => root.Tree.HasFiles).Select(root => root.Volume).OfType<string>()],
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
@@ -78,6 +91,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             .OrderByDescending(PathNames.DepthOf))
         {
             var tree = Read(name);
+            if (LeavesVolume(name, tree))
+                continue;
             if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, name)))
                 AddVolume(name, tree, isFile: true);
             else if (!tree.IsFile) // a file that was missing at first was taken for a folder
@@ -92,6 +107,26 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             if (!IsConfiguration(plan, writers, tree) && !writers.All(use => StaysReadOnly(use, tree)))
                 AddVolume(writers.Key, tree, tree.IsFile);
         }
+    }
+
+    /// <summary>Adding <c>ro</c> for all writers turns a volume into an upload. The volume is kept.</summary>
+    private bool LeavesVolume(string name, LocalTree tree)
+    {
+        var (own, volume) = (uses.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
+        var isWritten = uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(use.Name, name) is not null);
+        if (own.Count == 0 || isWritten)
+            return false;
+        if (!deployed.IsMounted(volume))
+            return deployed.UploadsOf(name).Any();
+        var writers = deployed.WritersOf(volume).ToList();
+        // A writer of a path inside needs the data that this volume has.
+        if (!tree.HasFiles || writers.Count == 0 || writers.Except(own.Select(use => use.Service.Spec.Name)).Any()
+            || uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(name, use.Name) is { Length: > 0 }
+                && !deployed.HasVolumeOf(use.Name)))
+            return false;
+        _warnings.Add($"{name} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
+            + "mounted again if you remove :ro");
+        return true;
     }
 
     private bool StaysReadOnly(PathUse use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
@@ -111,11 +146,17 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         where root.Volume is not null && relative is { Length: > 0 }
         select (root, relative);
 
+    /// <summary>Starts from the closest mount, because the name of a <see cref="MovedPaths">moved path</see> is old.
+    /// </summary>
     private LocalTree Read(string name)
     {
-        var path = name[0] == '~' ? Path.Join(run.Context.Variable("HOME") ?? "/", name[1..]) : name;
+        var use = uses.Where(one => PathNames.Overlap(one.Name, name))
+            .MinBy(one => Math.Abs(PathNames.DepthOf(one.Name) - PathNames.DepthOf(name)))!;
+        var relative = PathNames.Within(use.Name, name)
+            ?? string.Join('/', PathNames.Within(name, use.Name)!.Split('/').Select(_ => ".."));
         return LocalTree.Read(
-            run.Context, Path.GetFullPath(path, plan.Folder), [.. VolumesInside(name).Select(one => one.Relative)]);
+            run.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(use.Source, relative))),
+            [.. VolumesInside(name).Select(one => one.Relative)]);
     }
 
     /// <summary>A folder also shows the volumes of the paths inside it.</summary>
@@ -140,25 +181,31 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var secret = PathNames.ObjectOf(plan.Name, name);
         var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, place) : null;
         var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
-        if (!mayHaveData)
-            Describe(root, own, isUploaded: earlier is not null);
-        if ((earlier is not null && !tree.HasFiles) || (root.Volume is not null && tree.IsEmpty))
+        Describe(root, own, mayHaveData, isUploaded: earlier is not null);
+        var keepsUpload = root.Volume is null ? tree is { Root: null, Problem: null } : !tree.HasFiles;
+        if ((earlier is not null && keepsUpload) || (root.Volume is not null && tree.IsEmpty))
             return earlier;
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
         {
-            if (tree.HasFiles)
-                _warnings.Add($"the local files in {name} are not uploaded: volume {root.Volume} "
-                    + "started without files, and keeps its data. To add files, use swarmnet cp.");
+            var problem = $"the local files in {name} cannot be uploaded: volume {root.Volume} started without files";
+            // Such a folder is usually a developer's own database.
+            if (tree.Pack() is null)
+                _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
+            else if (tree.HasFiles)
+                _errors.Add(new ComposeProblem(place, $"{problem}, and may have data. {Remedies}", IsError: true));
             return null;
         }
         own.ForEach(mount => mount.AddMountPoints(all));
         if (tree.Pack() is { } bundle)
         {
-            if (root.Volume is null && !tree.HasFiles)
+            if (root.Volume is null && !tree.HasFiles && earlier is null)
                 secret = PathNames.EmptyFolderOf(plan.Name, name);
             return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, place);
         }
-        if (mayHaveData)
+        if (mayHaveData && earlier is not null)
+            _errors.Add(new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. {Remedies}",
+                IsError: true));
+        else if (mayHaveData)
             _warnings.Add($"volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
         else
             _refusals.Add((root, new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. Put the files "
@@ -166,15 +213,21 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return earlier;
     }
 
-    private void Describe(PathRoot root, List<PathMount> own, bool isUploaded)
+    private void Describe(PathRoot root, List<PathMount> own, bool mayHaveData, bool isUploaded)
     {
-        if (root.Volume is not null)
-            _notes.Add((root.Tree.HasFiles ? SeededVolumes : EmptyVolumes, $"{root.Name} -> {root.Volume}"));
-        else if (!root.Tree.HasFiles && (isUploaded || !VolumesInside(root.Name).Any()))
-            _warnings.Add($"{root.Name} is missing or empty here, so tasks "
-                + (isUploaded ? "keep the files that were uploaded before" : "get an empty folder"));
+        var (name, tree) = (root.Name, root.Tree);
+        if (mayHaveData)
+            _notes.Add((KnownPaths, $"{name} -> volume {root.Volume}"));
+        else if (root.Volume is not null)
+            _notes.Add((tree.HasFiles ? SeededVolumes : EmptyVolumes, $"{name} -> {root.Volume}"));
+        else if (!tree.HasFiles && isUploaded && tree.Root is null)
+            _warnings.Add($"{name} is missing here, so tasks keep the files that were uploaded before");
+        else if (!tree.HasFiles && (isUploaded || !VolumesInside(name).Any()))
+            _warnings.Add($"{name} is missing or empty here, so tasks get an empty folder");
         else if (!isUploaded && own.Exists(mount => !mount.Use.Mount.ReadOnly))
-            _notes.Add((ReadOnlyUploads, root.Name));
+            _notes.Add((ReadOnlyUploads, name));
+        else
+            _notes.Add((KnownPaths, $"{name} -> read-only upload"));
     }
 
     /// <summary>The first uploader's ids are kept, so that another user's checkout replaces no task.</summary>

@@ -22,7 +22,7 @@ internal static class SyncedPaths
         if (staying.Count == 0 || deployed.VolumePaths([.. staying.Select(use => use.Name)]).Count > 0)
             return [];
         var sources = staying.Where(use => refused.Exists(root => root.Name == use.Name)).Select(use => use.Source);
-        var nodes = await run.Api.FindPathsAsync(sources.Distinct(), ct);
+        var nodes = (await run.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;
         if (nodes.Count == 0)
             return [];
         foreach (var root in refused)

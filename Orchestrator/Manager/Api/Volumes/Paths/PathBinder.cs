@@ -120,9 +120,16 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         var nodes = NodesFor(group);
         if (nodes.Count == 0)
             nodes = NodesFor([user]);
-        if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))
+        // Only project paths are known to be on the client's node.
+        if (nodes.Count > 0 && group.SelectMany(one => one.Paths).All(path => path.Name.Length == 0))
+            nodes = [.. nodes.Where(node => node.TakesTasks).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
+        else if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))
             return HomeOn(origin);
         return HomeOn(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(one => one.Id)] };
+
+        (int, int) Rank(Node node) => (
+            -group.SelectMany(one => one.NodesWithContent).Count(name => name == node.Description.Hostname),
+            state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
     }
 
     private List<Node> NodesFor(List<PathUser> users) =>

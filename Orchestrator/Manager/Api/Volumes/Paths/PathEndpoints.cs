@@ -66,7 +66,7 @@ internal sealed class PathEndpoints(ApiContext context)
         ImmutableArray<string> paths = [.. http.Request.Query["path"].OfType<string>()];
         if (paths.IsEmpty || !paths.All(path => path.StartsWith('/')))
             throw ApiException.Bad("path: expected one or more absolute paths");
-        var found = new PathNodesDto { Nodes = await PathSearch.RunAsync(manager, paths, http.RequestAborted) };
+        var found = await PathSearch.RunAsync(manager, paths, http.RequestAborted);
         await Respond.JsonAsync(http, found, PathJson.Wire.PathNodesDto);
     }
 
@@ -74,7 +74,7 @@ internal sealed class PathEndpoints(ApiContext context)
     {
         var manager = RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
-        var users = UsersOf(request, manager.Namespace);
+        var users = UsersOf(request, manager.State, manager.Namespace);
         PathBinder binder = null!;
         await manager.UntilAcceptedAsync(state =>
         {
@@ -106,7 +106,7 @@ internal sealed class PathEndpoints(ApiContext context)
         await RespondAsync(http, rows, []);
     }
 
-    private static List<PathUser> UsersOf(PathBindRequestDto request, string space)
+    private static List<PathUser> UsersOf(PathBindRequestDto request, StateSnapshot state, string space)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (source, name) in Wire.Texts(request.Paths))
@@ -120,8 +120,10 @@ internal sealed class PathEndpoints(ApiContext context)
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.Read(dto) with { Namespace = space };
-            users.Add(new(spec, PathHomes.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source))
-                .Select(path => path with { Name = names[path.Source] })));
+            var user = new PathUser(spec, PathHomes.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source))
+                .Select(path => path with { Name = names[path.Source] }));
+            var isNew = state.ServiceNamed(spec.Name) is null;
+            users.Add(isNew && request.AbsolutePaths is { } absolute ? user.WithAbsolutePaths(absolute) : user);
         }
         return users.Count <= MaxServices && users.Sum(user => user.Paths.Length + user.Volumes.Length) <= MaxMounts
             ? users

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Orchestrator.Contracts;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Leader;
 
@@ -12,37 +13,42 @@ internal static class PathSearch
     /// <summary>For the whole search.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    /// <returns>host names; without the nodes that do not respond in time, or run version 0.4 or earlier</returns>
-    public static async Task<IReadOnlyList<string>> RunAsync(
+    /// <returns>without the nodes that do not respond in time, or run version 0.4 or earlier</returns>
+    public static async Task<PathNodesDto> RunAsync(
         ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(Timeout, manager.Time);
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        var (request, found) = (new PathStreamRequest { Paths = paths }, new ConcurrentQueue<string>());
+        var request = new PathStreamRequest { Paths = paths };
+        var reports = new ConcurrentQueue<(string Node, PathReport Report)>();
         await Parallel.ForEachAsync(
             manager.State.Nodes.Values.Where(node => node.IsReady),
             new ParallelOptions { MaxDegreeOfParallelism = NodesAtOnce, CancellationToken = ct },
             async (node, _) =>
             {
-                if (await HasAllAsync(manager.Streams, node.Id, request, life.Token))
-                    found.Enqueue(node.Description.Hostname);
+                if (await ExamineAsync(manager.Streams, node.Id, request, life.Token) is { } report)
+                    reports.Enqueue((node.Description.Hostname, report));
             });
-        return [.. found.Order(StringComparer.Ordinal)];
+        return new()
+        {
+            Nodes = [.. reports.Where(one => one.Report.HasAll).Select(one => one.Node).Order(StringComparer.Ordinal)],
+            OnLocalDisk = !reports.IsEmpty && reports.All(one => one.Report.OnLocalDisk),
+        };
     }
 
-    private static async Task<bool> HasAllAsync(
+    private static async Task<PathReport?> ExamineAsync(
         INodeStreams streams, NodeId node, PathStreamRequest request, CancellationToken ct)
     {
         try
         {
             await using var stream = await streams.OpenAsync(node, request, ct);
             await stream.CompleteWritesAsync(ct);
-            return await FrameStream.ReadFrameAsync<PathReport>(stream, PathReport.MaxBytes, ct) is { HasAll: true };
+            return await FrameStream.ReadFrameAsync<PathReport>(stream, PathReport.MaxBytes, ct);
         }
         catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
             or OperationCanceledException)
         {
-            return false;
+            return null;
         }
     }
 }

@@ -19,6 +19,9 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
             .Select(mount => mount.Name),
     ];
 
+    /// <summary>The host names of the nodes where its absolute paths have content.</summary>
+    public ImmutableArray<string> NodesWithContent { get; private init; } = [];
+
     public bool IsOptedOut => ServiceOptions.VolumeFailover.Of(spec);
 
     /// <summary>The spec does not let all tasks run on one node.</summary>
@@ -50,6 +53,17 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
             }
             yield return group;
         }
+    }
+
+    /// <param name="absolute">see <see cref="PathBindRequestDto.AbsolutePaths"/></param>
+    public PathUser WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
+    {
+        var written = PathHomes.HostPathsOf(spec)
+            .Where(path => path.IsWritable && absolute.ContainsKey(path.Source) && !NeedsSeveralNodes).ToList();
+        return new(spec, Paths.UnionBy(written, path => path.Source))
+        {
+            NodesWithContent = [.. written.SelectMany(path => absolute[path.Source] ?? [])],
+        };
     }
 
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));

@@ -1,0 +1,66 @@
+using Orchestrator.Control.Volumes;
+using Orchestrator.Tests.Unit.Builders;
+
+namespace Orchestrator.Tests.Unit.Volumes;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class AbsolutePathTests
+{
+    private const string Database = "db: volumes: [/srv/db:/data]";
+
+    private CommandCluster _shop = null!;
+    private bool _isShared;
+
+    private PathHome? Home => PathHomes.Of(_shop.Cluster.State, _shop.Cluster.State.Service(_shop.IdOf("db"))!.Spec);
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _shop = await CommandCluster.StartAsync();
+        _shop.Host.Context.Manager = _shop.Host.Context.Manager! with
+        {
+            Streams = new ScriptedNodes((node, _, stream) =>
+                ScriptedNodes.SendAsync(stream, new PathReport { HasAll = node.Value == "c", OnLocalDisk = !_isShared })),
+        };
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await _shop.DisposeAsync();
+
+    [Test]
+    public async Task A_new_service_starts_where_its_path_has_content_and_waits_for_that_node()
+    {
+        Assert.That(await _shop.DeployAsync(Database), Does.Contain("shop_db writes to /srv/db"));
+        Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
+        await _shop.DeployAsync($"{Database}, user: ann");
+        await _shop.RunAsync("node update --availability drain c");
+        Assert.That(Home, Has.Property("IsConfirmed").True);
+        Assert.That(_shop.NodesOf("db"), Does.Not.Contain("a").And.Not.Contain("b"));
+    }
+
+    [TestCase("db: volumes: ['/srv/db:/data:ro']")]
+    [TestCase("db: volumes: [/srv/app.sock:/app.sock, /var/log:/logs]")]
+    [TestCase(Database + ", deploy: {mode: global}")]
+    [TestCase(Database + ", deploy: {labels: {swarmnet.volume-failover: 'true'}}")]
+    public async Task A_path_without_local_data_gets_no_home(string service)
+    {
+        await _shop.DeployAsync(service);
+        Assert.That(Home, Is.Null);
+    }
+
+    [Test]
+    public async Task A_path_on_shared_storage_gets_no_home()
+    {
+        _isShared = true;
+        await _shop.DeployAsync(Database);
+        Assert.That(Home, Is.Null);
+    }
+
+    [Test]
+    public async Task An_existing_service_keeps_its_placement()
+    {
+        await _shop.DeployAsync("db: user: ann");
+        await _shop.DeployAsync(Database, "cache: volumes: [/srv/db:/data]");
+        Assert.That(Home, Is.Null);
+    }
+}

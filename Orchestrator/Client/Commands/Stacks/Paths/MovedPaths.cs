@@ -1,0 +1,71 @@
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>
+/// A volume is named after its path from the Compose file. If that file moves, <c>./data</c> becomes <c>../data</c> or
+/// <c>./app/data</c>, and the path keeps its first name.
+/// </summary>
+internal static class MovedPaths
+{
+    /// <exception cref="CliException">a removed service may have had the data under another name</exception>
+    public static StackPlan KeepNames(Invocation run, StackPlan plan, DeployedPaths deployed)
+    {
+        var names = plan.ProjectPaths.Values.ToHashSet();
+        var moves = (
+            from service in plan.Services
+            from mount in service.Spec.Mounts()
+            let name = plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")
+            let old = deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
+            where name is not null && old is not null && !names.Contains(old) && HaveSameEnd(name, old)
+                && !deployed.HasVolumeOf(name)
+            select (Name: name, Old: old)).Distinct().ToList();
+        foreach (var (name, old) in moves)
+            run.Error.WriteLine($"{name} was {old}, and keeps the data of that path.");
+        plan = plan with
+        {
+            ProjectPaths = plan.ProjectPaths.SetItems(plan.ProjectPaths.Select(path => KeyValuePair.Create(
+                path.Key, moves.Select(move => Rename(path.Value, move)).FirstOrDefault(one => one is not null)
+                    ?? path.Value))),
+        };
+        RequireNoFormerVolume(plan, deployed);
+        return plan;
+    }
+
+    /// <summary>Without a service that mounts it, nothing shows that the volume is this path's.</summary>
+    private static void RequireNoFormerVolume(StackPlan plan, DeployedPaths deployed)
+    {
+        var names = plan.ProjectPaths.Values.ToHashSet();
+        foreach (var name in names.Where(name => !deployed.IsInUse(name) && deployed.VolumePaths([name]).Count == 0))
+        {
+            var former = ((string[])["./", "./../", "./../../"]).Select(start => start + EndOf(name))
+                .FirstOrDefault(other => !names.Contains(other) && deployed.HasVolumeOf(other));
+            if (former is not null)
+                throw new CliException(
+                    ExitCode.Conflict,
+                    $"{name} would start without the data in volume {deployed.VolumeOf(former)}, so nothing was sent",
+                    null, "If you moved the Compose file, mount that volume with \"external: true\". To start without "
+                    + $"its data, first run: swarmnet volume rm {deployed.VolumeOf(former)}");
+        }
+    }
+
+    /// <returns>null unless the name is in or above the moved path</returns>
+    private static string? Rename(string name, (string Name, string Old) move)
+    {
+        if (PathNames.Within(move.Name, name) is { } inside)
+            return inside.Length == 0 ? move.Old : Path.Join(move.Old == PathNames.Project ? "." : move.Old, inside);
+        return PathNames.Within(name, move.Name) is { } below
+            ? PathNames.WithParents(move.Old).FirstOrDefault(parent => PathNames.Within(parent, move.Old) == below)
+            : null;
+    }
+
+    private static bool HaveSameEnd(string name, string other)
+    {
+        var (one, two) = ($"/{EndOf(name)}", $"/{EndOf(other)}");
+        return one.EndsWith(two, StringComparison.Ordinal) || two.EndsWith(one, StringComparison.Ordinal);
+    }
+
+    private static string EndOf(string name) =>
+        string.Join('/', name.Split('/').SkipWhile(part => part is "." or ".."));
+}

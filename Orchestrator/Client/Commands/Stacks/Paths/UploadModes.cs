@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using Orchestrator.Client.Commands.Secrets;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Archives;
+
+namespace Orchestrator.Client.Commands.Stacks.Paths;
+
+/// <summary>
+/// Keeps an upload that differs from the local files only by the umask of its checkout. Git stores no other bit than
+/// the executable one, so the Compose file's mode shows that umask.
+/// </summary>
+internal static class UploadModes
+{
+    public const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
+
+    /// <summary>On the secret, in octal; absent for <see cref="Usual"/>, and in uploads before version 0.5.</summary>
+    private const string Label = "swarmnet.umask";
+
+    private const UnixFileMode Usual = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+    private const UnixFileMode Read = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
+    /// <param name="trees">see <see cref="PathUploads.Trees"/></param>
+    public static async Task<StackPlan> KeepAsync(
+        Invocation run, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees, CancellationToken ct)
+    {
+        if (trees.Count == 0)
+            return plan;
+        var stored = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct);
+        var secrets = plan.Secrets.ToBuilder();
+        foreach (var (index, file) in plan.Secrets.Index().Where(one => trees.ContainsKey(one.Item.Name)))
+            secrets[index] = await KeepAsync(
+                run, file, trees[file.Name], stored.FirstOrDefault(one => one.Spec.Name == file.Name), ct);
+        return plan with { Secrets = secrets.ToImmutable() };
+    }
+
+    private static async Task<PlannedFile> KeepAsync(
+        Invocation run, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
+    {
+        var (request, own) = (file.Request!, UmaskOf(run.Context, file.Place.Source.Path));
+        var other = stored is null ? own : UmaskOf(stored);
+        if (other != own)
+        {
+            if (await StackState.HasAsync(run, stored!, request, ct))
+                return file with { Request = null };
+            if (await StackState.HasAsync(run, stored!, request with { Data = tree.PackAsWith(own, other) }, ct))
+            {
+                if (((own ^ other) & Read) != 0)
+                    run.Error.WriteLine($"Warning: {request.Labels![UploadNames.PathLabel]} keeps the modes of a "
+                        + $"checkout with umask {Format(other)} until its content changes");
+                return file with { Request = null };
+            }
+        }
+        if (own == Usual)
+            return file;
+        var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal).Add(Label, Format(own));
+        return file with { Request = request with { Labels = labels } };
+    }
+
+    private static UnixFileMode UmaskOf(CliContext host, string composeFile)
+    {
+        if (host.Examine(composeFile, true) is not { Kind: PathKind.File } facts)
+            return Usual;
+        var masked = ~(int)facts.Mode & 0b000_110_110;
+        // A umask that withholds reading also withholds execution.
+        return (UnixFileMode)(masked | ((masked & (int)Read) >> 2));
+    }
+
+    private static UnixFileMode UmaskOf(TaskFileDto secret) =>
+        secret.Spec.Labels?.GetValueOrDefault(Label) is ['0', >= '0' and <= '7', >= '0' and <= '7'] text
+            ? (UnixFileMode)Convert.ToInt32(text, 8)
+            : Usual;
+
+    private static string Format(UnixFileMode umask) => Convert.ToString((int)umask, 8).PadLeft(3, '0');
+}
