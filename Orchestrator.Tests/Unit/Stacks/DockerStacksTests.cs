@@ -41,7 +41,7 @@ public sealed class DockerStacksTests
         }
         if (deployed is null || stack.State is not { } state)
             return;
-        var differences = Difference.Between(state, Seen(deployed, stack.Path)).ToArray();
+        var differences = Difference.Between(state, PlanView.Of(deployed, stack.Path)).ToArray();
         Assert.That(differences.Where(found => !MeantDifferences.Has(name, found)), Is.Empty);
         Assert.That(MeantDifferences.Without(name, differences), Is.Empty, "these are no differences any more");
     }
@@ -60,7 +60,7 @@ public sealed class DockerStacksTests
         {
             Files = [merged], ReadFile = path => path == merged ? text : input.ReadFile(path),
         });
-        Assert.That(Seen(printed, stackFolder).ToJsonString(), Is.EqualTo(Seen(plan, stackFolder).ToJsonString()));
+        Assert.That(PlanView.Of(printed, stackFolder).ToJsonString(), Is.EqualTo(PlanView.Of(plan, stackFolder).ToJsonString()));
     }
 
     private static bool IsValid(ComposeInput input)
@@ -74,46 +74,5 @@ public sealed class DockerStacksTests
         {
             return false;
         }
-    }
-
-    /// <summary>The plan as Docker's clients would show it afterwards.</summary>
-    private static JsonObject Seen(StackPlan plan, string folder)
-    {
-        var services = new JsonObject();
-        foreach (var service in plan.Services)
-            services[service.Spec.Name!] = Seen(service);
-        var networks = new JsonObject();
-        foreach (var request in plan.Networks.Select(network => network.Request).OfType<NetworkCreateDto>())
-            networks[request.Name!] = JsonSerializer.SerializeToNode(request, WireJson.Default.NetworkCreateDto);
-        var seen = new JsonObject
-        {
-            ["services"] = services,
-            ["networks"] = networks,
-            ["configs"] = Seen(plan.Configs, withData: true),
-            ["secrets"] = Seen(plan.Secrets, withData: false),
-        };
-        return JsonNode.Parse(seen.ToJsonString().Replace(folder, "@DIR@", StringComparison.Ordinal))!.AsObject();
-    }
-
-    private static JsonNode Seen(PlannedService service)
-    {
-        var spec = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceSpecMapper.Read(service.Spec)));
-        var seen = JsonSerializer.SerializeToNode(spec, WireJson.Default.ServiceSpecDto)!;
-        var container = seen["TaskTemplate"]!["ContainerSpec"]!;
-        // The recorded engine does not know it.
-        container["Healthcheck"]?.AsObject().Remove("StartInterval");
-        foreach (var reference in (container["Secrets"] as JsonArray ?? []).Concat(container["Configs"] as JsonArray ?? []))
-            foreach (var id in new[] { "SecretID", "ConfigID" })
-                reference!.AsObject().Remove(id);
-        return seen;
-    }
-
-    private static JsonObject Seen(ImmutableArray<PlannedFile> files, bool withData)
-    {
-        var seen = new JsonObject();
-        foreach (var request in files.Select(file => file.Request).OfType<TaskFileSpecDto>())
-            seen[request.Name!] = JsonSerializer.SerializeToNode(
-                withData ? request : request with { Data = null }, WireJson.Default.TaskFileSpecDto);
-        return seen;
     }
 }

@@ -21,12 +21,23 @@ public sealed class ServiceBuildTests
         Is.EqualTo("--tag=shop_web:latest --target=app -- /project/web"));
 
     [TestCase("web: { build: { contxt: . } }", "unknown key")]
+    [TestCase("web: { build: { additional_contexts: [a=service:db] } }, db: { image: db }", "not a service with a build section")]
+    [TestCase("web: { build: { additional_contexts: [a=service:web] } }", "depends on itself")]
     [TestCase("web: { build: { secrets: [key] } }", "is not a top-level secret")]
     [TestCase("web: { build: { platforms: [linux/amd64, linux/arm64] } }", "one platform")]
     [TestCase("web: { image: /bin/sleep, build: . }", "needs a name without a digest")]
     [TestCase("a: { image: app, build: a }, b: { image: app, build: b }", "another service builds app:latest differently")]
     public void A_build_that_cannot_be_done_as_written_is_an_error(string services, string error) =>
         Assert.That(() => Plan(builds: true, services), Throws.TypeOf<ComposeException>().With.Message.Contains(error));
+
+    [Test]
+    public void A_service_context_is_built_first([Values("", "profiles: [tools],")] string profile)
+    {
+        var plan = Plan(builds: true, $"web: {{ build: {{ additional_contexts: [lib=service:base] }} }}, base: {{ {profile} build: lib }}");
+        var build = plan.Services.Single(service => service.Key == "web").Build!;
+        Assert.That(build.Arguments, Does.Contain("--build-context=lib=docker-image://shop_base:latest"));
+        Assert.That(build.Bases.Single().Arguments, Is.EqualTo(["--tag=shop_base:latest", "--", "/project/lib"]));
+    }
 
     [Test]
     public void A_build_secret_reaches_neither_the_command_line_nor_the_cluster()

@@ -53,6 +53,9 @@ public static class StackPlanner
         root.Ignore("models", "run the model as a service instead");
         var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
         var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
+        if (!input.Profiles.IsEmpty && !input.Profiles.Contains("*") && profiles.Except([.. input.Profiles, ""]).Any())
+            root.Problems.Warning(root.Place, $"the profiles of {ProfilesVariable} are enabled too, although Docker "
+                + "Compose would ignore them beside --profile");
         var stack = new Stack(root, input.Name, reading, services)
         {
             Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed,
@@ -72,6 +75,7 @@ public static class StackPlanner
             Backups = stack.Volumes.PlanBackups(stack, input.Name),
             Secrets = stack.Secrets.Wanted,
             Configs = stack.Configs.Wanted,
+            DisabledServices = [.. services.Disabled.Keys.Select(stack.Marks.HostNameOf)],
             LocalFolders = [.. stack.LocalFolders],
             BuildableImages = [.. stack.BuildableImages],
             ExplicitlyWritable = [.. stack.ExplicitlyWritable],
@@ -99,9 +103,14 @@ public static class StackPlanner
             if (paths.IsEmpty)
                 throw problems.Fatal(given, "no Compose file is specified");
             var named = new Dictionary<string, string?> { [NameVariable] = input.Name };
-            var own = input.EnvironmentFiles.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
+            var listed = input.EnvironmentFiles.IsEmpty
+                ? [.. (input.Variable("COMPOSE_ENV_FILES") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)]
+                : input.EnvironmentFiles;
+            var own = listed.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
+            var readsDefault = own.IsEmpty
+                && input.Variable("COMPOSE_DISABLE_ENV_FILE") is not ("1" or "t" or "T" or "true" or "True" or "TRUE");
             var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }.Within(
-                own.IsEmpty ? [Path.Join(folder, ProjectVariables.DefaultFile)] : own, given, sources, problems,
+                readsDefault ? [Path.Join(folder, ProjectVariables.DefaultFile)] : own, given, sources, problems,
                 areNeeded: !own.IsEmpty);
             return new StackFiles(
                 [.. paths.Select(path => sources.Describe(path, folder))], new StackReading(sources, variables),

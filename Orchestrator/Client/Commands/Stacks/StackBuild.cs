@@ -14,6 +14,9 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
     private readonly OrderedDictionary<string, ImageSource> _built = new(StringComparer.Ordinal);
     private readonly HashSet<string> _pushed = new(StringComparer.Ordinal);
 
+    /// <summary>The images that this command has built, by their names in the files.</summary>
+    private readonly HashSet<string> _inEngine = new(StringComparer.Ordinal);
+
     /// <summary>The built images, as the specs name them.</summary>
     public IReadOnlyList<string> Names => [.. _built.Select(pair => $"{pair.Key}@{ConfigOf(pair.Value).Digest}")];
 
@@ -72,20 +75,39 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
     /// </summary>
     private async Task<ImageSource> BuildAsync(string service, PlannedBuild build, CancellationToken ct)
     {
-        var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
-        await using var output = run.Context.OpenErrorOutput();
-        await RunAsync([]);
-        // A builder outside of the engine needs --load, which the classic builder does not know.
-        if (!await IsInEngineAsync())
-            await RunAsync(["--load"]);
+        var tag = await RunBuildAsync(service, build, ct);
         try
         {
             return await ImageSource.FromEngineAsync(run, tag, ct);
         }
         finally
         {
-            await run.Context.RunDocker(new(["rmi", "--no-prune", tag]), Stream.Null, CancellationToken.None);
+            await UntagAsync(tag);
         }
+    }
+
+    private Task<int> UntagAsync(string tag) =>
+        run.Context.RunDocker(new(["rmi", "--no-prune", tag]), Stream.Null, CancellationToken.None);
+
+    /// <returns>the temporary tag</returns>
+    private async Task<string> RunBuildAsync(string service, PlannedBuild build, CancellationToken ct)
+    {
+        foreach (var other in build.Bases.Where(other => !_inEngine.Contains(other.Image)))
+            await UntagAsync(await RunBuildAsync(service, other, ct));
+        var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
+        await using var output = run.Context.OpenErrorOutput();
+        await RunAsync([]);
+        // A builder outside of the engine needs --load, which the classic builder does not know.
+        if (!await IsInEngineAsync())
+        {
+            if (!build.Bases.IsEmpty)
+                throw new CliException(
+                    ExitCode.Failed, $"service {service} has a service: context, which this builder cannot read", null,
+                    "Use the engine's own builder: BUILDX_BUILDER=default");
+            await RunAsync(["--load"]);
+        }
+        _inEngine.Add(build.Image);
+        return tag;
 
         async Task RunAsync(string[] flags)
         {

@@ -89,6 +89,8 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     /// <summary>Items in their long form, or as text.</summary>
     public IEnumerable<YamlValue> Items(string key)
     {
+        if (Find(key) is YamlList { Warning: { } warning })
+            Warning(key, warning);
         if (Find(key) is not { } value)
             return [];
         if (value is YamlList list)
@@ -108,11 +110,18 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             yield break;
         }
         foreach (var entry in pairs.Entries)
-            if (entry.Value is YamlText text)
-                yield return KeyValuePair.Create(entry.Key, text);
-            else
+        {
+            if (entry.Value is not YamlText text)
+            {
                 problems.Error(entry.Value.Place,
                     $"{At(key)}.{entry.Key}: expected a string, but found {Shown.Kind(entry.Value)}");
+                continue;
+            }
+            if (PlainScalars.IsRewritten(text))
+                problems.Warning(text.Place, $"{At(key)}.{entry.Key}", "the value is used as written, although Docker "
+                    + "Compose would read it as a number, a Boolean or a date, and print it differently: quote it");
+            yield return KeyValuePair.Create(entry.Key, text);
+        }
     }
 
     /// <summary>As <see cref="Pairs"/>, in order; null when there are none. A name without a value has an empty one.

@@ -7,6 +7,8 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal static class ServiceBuild
 {
     public const string Key = "build";
+    private const string ContextsKey = "additional_contexts";
+    private const string ServicePrefix = "service:";
 
     private static readonly string[] Unsupported =
     [
@@ -23,6 +25,12 @@ internal static class ServiceBuild
             service.Ignore(Key, "use stack deploy --build to build the image and push it to the nodes");
             return null;
         }
+        return Plan(service, image, stack, dependents: []);
+    }
+
+    /// <param name="dependents">the sections of the services whose builds wait for this one</param>
+    private static PlannedBuild? Plan(Section service, string? image, Stack stack, ImmutableArray<Section> dependents)
+    {
         if (service.Find(Key) is not { } value || image is null)
             return null;
         if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
@@ -32,11 +40,17 @@ internal static class ServiceBuild
         }
         if (service.Of(ShortForms.Build(value), service.At(Key)) is not { } build)
             return null;
+        if (!build.Has("context") && build.Place.Source.Folder != service.Place.Source.Folder)
+            service.Warning(Key, "the context is the folder of the extended file, although Docker Compose would use "
+                + "that of the project: specify context");
         var context = PathOf(build.Text("context") ?? ".", build.PlaceOf("context"), stack);
         var (options, secrets) = (Options(build, context, service.Text("platform"), stack), new BuildSecrets(stack));
-        var planned = new PlannedBuild(image, [$"--tag={image}", .. options, .. secrets.Flags(build), "--", context])
+        List<PlannedBuild> bases = [];
+        var contexts = Contexts(build, stack, [.. dependents, service], bases);
+        var planned = new PlannedBuild(
+            image, [$"--tag={image}", .. options, .. contexts, .. secrets.Flags(build), "--", context])
         {
-            Variables = secrets.Variables,
+            Variables = secrets.Variables, Bases = [.. bases],
         };
         build.Close();
         if (!stack.BuiltImages.TryAdd(image, planned)
@@ -55,17 +69,45 @@ internal static class ServiceBuild
     private static string PathOf(string context, ComposePlace place, Stack stack) =>
         IsRemote(context) ? context : stack.Reading.Sources.FullPath(context, place.Source.Folder);
 
+    /// <param name="bases">gets the builds that the contexts name</param>
+    private static List<string> Contexts(
+        Section build, Stack stack, ImmutableArray<Section> dependents, List<PlannedBuild> bases)
+    {
+        List<string> flags = [];
+        foreach (var (name, value) in build.Pairs(ContextsKey))
+        {
+            if (!value.Text.StartsWith(ServicePrefix, StringComparison.Ordinal))
+            {
+                flags.Add($"--build-context={name}={PathOf(value.Text, value.Place, stack)}");
+                continue;
+            }
+            var key = value.Text[ServicePrefix.Length..];
+            var other = stack.Services.Wanted.GetValueOrDefault(key) ?? stack.Services.Disabled.GetValueOrDefault(key);
+            if (other is null || !other.Has(Key))
+                build.Error(ContextsKey, $"{Shown.Short(key)} is not a service with a build section", value.Place);
+            else if (dependents.Contains(other))
+                build.Error(ContextsKey, $"the build of service {key} depends on itself", value.Place);
+            else if (BuildOf(other, ServiceContainer.Image(key, other, stack)) is { } planned)
+            {
+                bases.Add(planned);
+                flags.Add($"--build-context={name}=docker-image://{planned.Image}");
+            }
+        }
+        return flags;
+
+        PlannedBuild? BuildOf(Section service, string? image) =>
+            stack.BuiltImages.GetValueOrDefault(image ?? "") ?? Plan(service, image, stack, dependents);
+    }
+
     private static IEnumerable<string> Options(Section build, string context, string? platform, Stack stack)
     {
         if (build.Text("dockerfile") is { } file)
             yield return $"--file={(IsRemote(context) ? file : Path.Combine(context, file))}";
         foreach (var (name, value) in build.Pairs("args"))
-            if ((value.IsNull ? stack.Reading.Variables.Find(name) : value.Text) is { } text)
+            if ((value.IsNull ? stack.Reading.Inherit(build, name, value.Place) : value.Text) is { } text)
                 yield return $"--build-arg={name}={text}";
         foreach (var (name, value) in build.Pairs("labels"))
             yield return $"--label={name}={(value.IsNull ? "" : value.Text)}";
-        foreach (var (name, value) in build.Pairs("additional_contexts"))
-            yield return $"--build-context={name}={PathOf(value.Text, value.Place, stack)}";
         foreach (var key in (string[])["target", "network", "shm_size"])
             if (build.Text(key) is { } text)
                 yield return $"--{key.Replace('_', '-')}={text}";

@@ -11,6 +11,7 @@ internal sealed class ServiceChoice
 
     private readonly Dictionary<string, ImmutableArray<string>> _profiles = new(StringComparer.Ordinal);
     private readonly OrderedDictionary<string, Section> _wanted = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Section> _disabled = new(StringComparer.Ordinal);
     private readonly List<PodMember> _members = [];
 
     public ServiceChoice(Section root, ImmutableArray<string> profiles)
@@ -21,8 +22,8 @@ internal sealed class ServiceChoice
         {
             _profiles[key] = [.. service.Texts(Profiles).Select(text => text.Text)];
             if (!_profiles[key].IsEmpty && !profiles.Contains(AllProfiles) && !_profiles[key].Intersect(profiles).Any())
-                continue;
-            if (PodMember.Read(key, service) is { } member)
+                _disabled[key] = service;
+            else if (PodMember.Read(key, service) is { } member)
                 _members.Add(member);
             else
                 _wanted[key] = service;
@@ -47,6 +48,9 @@ internal sealed class ServiceChoice
     public string? OwnerOf(string key) => _members.Find(member => member.Key == key)?.Owner;
 
     public IReadOnlyDictionary<string, Section> Wanted => _wanted;
+
+    /// <summary>Those whose profiles are not enabled.</summary>
+    public IReadOnlyDictionary<string, Section> Disabled => _disabled;
 
     /// <summary>Also true for a service whose profile is not enabled.</summary>
     public bool Defines(string key) => _profiles.ContainsKey(key);

@@ -49,7 +49,7 @@ internal static class ServiceContainer
         return service.Has("build") && (stack.Builds || stack.IsBuildDeployed($"{name}:{Latest}")) ? name : null;
     }
 
-    private static string? Image(string key, Section service, Stack stack)
+    public static string? Image(string key, Section service, Stack stack)
     {
         if ((service.Text("image") ?? BuiltName(key, service, stack)) is not { Length: > 0 } text)
         {

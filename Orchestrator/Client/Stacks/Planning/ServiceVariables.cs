@@ -9,57 +9,68 @@ internal static class ServiceVariables
 
     public static IReadOnlyList<string>? Of(Section service, StackReading reading)
     {
+        var own = service.Pairs("environment").ToDictionary(
+            pair => pair.Key,
+            pair => pair.Value.IsNull ? reading.Inherit(service, pair.Key, pair.Value.Place) : pair.Value.Text);
         var values = new SortedDictionary<string, string?>(StringComparer.Ordinal);
-        foreach (var (name, value) in FromFiles(service, EnvFile, reading))
-            if ((value ?? reading.Variables.Find(name)) is { } known)
-                values[name] = known;
-        foreach (var (name, text) in service.Pairs("environment"))
-            values[name] = text.IsNull ? reading.Variables.Find(name) : text.Text;
-
+        foreach (var (name, value) in FromFiles(service, EnvFile, reading, own).Where(pair => pair.Value is not null))
+            values[name] = value;
+        foreach (var (name, value) in own)
+            values[name] = value;
         // A name alone takes the variable away that the image sets.
         return values.Count == 0 ? null
             : [.. values.Select(pair => pair.Value is null ? pair.Key : $"{pair.Key}={pair.Value}")];
     }
 
-    /// <summary>Of all files that the key names, the later ones behind the earlier.</summary>
-    public static IEnumerable<KeyValuePair<string, string?>> FromFiles(
-        Section service, string key, StackReading reading)
+    /// <summary>Of all files that the key names. A later file overrides an earlier one, and may refer to it.</summary>
+    /// <param name="own">further variables that the files may refer to</param>
+    public static Dictionary<string, string?> FromFiles(
+        Section service, string key, StackReading reading, Dictionary<string, string?>? own = null)
     {
-        if (service.Find(key) is not { } files)
-            return [];
-        // Only the short form of env_file is also read by docker stack deploy.
-        return ShortForms.List(files).Items.SelectMany(item => item is YamlText text
-            ? Read(new Source(text.Text, text.Place) { IsReadByDocker = key == EnvFile }, reading, service.Problems)
-            : service.Of(item, service.At(key)) is { } part ? Read(part, reading) : []);
+        var values = new Dictionary<string, string?>(StringComparer.Ordinal);
+        foreach (var item in service.Find(key) is { } files ? ShortForms.List(files).Items : [])
+        {
+            if (SourceOf(item, service, key) is not { } source)
+                continue;
+            Read(source, reading.Sources, name => reading.Variables.Find(name) ?? own?.GetValueOrDefault(name), values,
+                service.Problems);
+        }
+        return values;
     }
 
-    private static IEnumerable<KeyValuePair<string, string?>> Read(Section file, StackReading reading)
+    private static Source? SourceOf(YamlValue item, Section service, string key)
     {
+        // Only the short form of env_file is also read by docker stack deploy.
+        if (item is YamlText text)
+            return new Source(text.Text, text.Place) { IsReadByDocker = key == EnvFile };
+        if (service.Of(item, service.At(key)) is not { } file)
+            return null;
         var path = file.Text("path");
         var (isNeeded, isRaw) = (file.Flag("required") ?? true, file.Word("format", "raw") is not null);
         file.Close();
         if (path is not null)
-            return Read(new Source(path, file.PlaceOf("path"), isNeeded, isRaw), reading, file.Problems);
+            return new Source(path, file.PlaceOf("path"), isNeeded, isRaw);
         file.Error("path is missing");
-        return [];
+        return null;
     }
 
-    private static IEnumerable<KeyValuePair<string, string?>> Read(
-        Source source, StackReading reading, ProblemList problems)
+    private static void Read(
+        Source source, SourceFiles files, Func<string, string?> outside, Dictionary<string, string?> values,
+        ProblemList problems)
     {
-        var full = reading.Sources.FullPath(source.Path, source.Place.Source.Folder);
-        if (reading.Sources.ReadText(full, source.Place, source.IsNeeded) is not { } text)
-            return [];
+        var full = files.FullPath(source.Path, source.Place.Source.Folder);
+        if (files.ReadText(full, source.Place, source.IsNeeded) is not { } text)
+            return;
         var rewritten = new List<(string Name, ComposePlace Place)>();
-        var values = EnvironmentFile.Read(text, reading.Sources.Describe(full), reading.Variables.Find, problems,
-            source.IsRaw, (name, place) => rewritten.Add((name, place)));
+        EnvironmentFile.Read(
+            text, files.Describe(full), outside, values, problems, source.IsRaw,
+            (name, place) => rewritten.Add((name, place)));
         // Names only: the values are often passwords.
         if (source.IsReadByDocker && rewritten.Count > 0)
             problems.Warning(rewritten[0].Place, $"{string.Join(", ", rewritten.Select(one => one.Name))}: quotes, $, "
                 + "comments and spaces are interpreted as in Compose, but docker stack deploy keeps them. Use "
                 + $"env_file: [{{path: {source.Path}, format: raw}}] to keep them, or omit format there to "
                 + "silence this warning");
-        return values;
     }
 
     private sealed record Source(string Path, ComposePlace Place, bool IsNeeded = true, bool IsRaw = false)

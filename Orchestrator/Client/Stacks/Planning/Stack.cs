@@ -60,4 +60,20 @@ internal sealed class Stack
 }
 
 /// <summary>Where values come from that are not in the Compose files themselves.</summary>
-internal sealed record StackReading(SourceFiles Sources, ProjectVariables Variables);
+internal sealed record StackReading(SourceFiles Sources, ProjectVariables Variables)
+{
+    /// <summary>An included project has variables of its own.</summary>
+    public ProjectVariables VariablesAt(ComposePlace place) =>
+        Sources.Variables.GetValueOrDefault(place.Source, Variables);
+
+    /// <summary>The value for a name that a service lists without one.</summary>
+    public string? Inherit(Section section, string name, ComposePlace place)
+    {
+        var value = Variables.Find(name);
+        // Docker Compose uses them only in some syntaxes.
+        if (value is null && VariablesAt(place).Find(name) is not null)
+            section.Problems.Warning(place, $"{Shown.Short(name)} is not taken from the variables of the included "
+                + $"project: write {Shown.Short(name)}=${{{Shown.Short(name)}}}");
+        return value;
+    }
+}

@@ -46,6 +46,8 @@ internal sealed partial class StackAliases
     {
         foreach (var link in service.Texts(Links))
         {
+            if (!link.Text.Contains(':', StringComparison.Ordinal) && !services.Defines(link.Text))
+                service.Warning(Links, $"has no effect: {services.ProblemOf(link.Text)}", link.Place);
             if (link.Text.Split(':') is not [var target, var alias] || target == alias)
                 continue;
             string[] common = services.Wanted.TryGetValue(target, out var other)

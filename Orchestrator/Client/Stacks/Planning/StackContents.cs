@@ -154,7 +154,7 @@ internal sealed class StackContents
     /// <returns>null when it is not set, which is said</returns>
     private string? ValueOf(Section content, string variable)
     {
-        var value = _reading.Variables.Find(variable);
+        var value = _reading.VariablesAt(content.Place).Find(variable);
         if (value is null)
             content.Error("environment", $"the variable {variable} is not set");
         return value;

@@ -14,28 +14,31 @@ internal sealed class EnvironmentFile
     private readonly ComposeFile _file;
     private readonly Func<string, string?> _outside;
     private readonly ProblemList _problems;
-    private readonly bool _isRaw;
-    private readonly SortedDictionary<string, string?> _values = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string?> _values;
+    private bool _isRaw;
     private Action<string, ComposePlace>? _onRewritten;
     private int _at;
     private int _line = 1;
 
     private EnvironmentFile(
-        string text, ComposeFile file, Func<string, string?> outside, ProblemList problems, bool isRaw) =>
-        (_text, _file, _outside, _problems, _isRaw) = (text.ReplaceLineEndings("\n"), file, outside, problems, isRaw);
+        string text, ComposeFile file, Func<string, string?> outside, Dictionary<string, string?> values,
+        ProblemList problems) =>
+        (_text, _file, _outside, _values, _problems) = (text.ReplaceLineEndings("\n"), file, outside, values, problems);
 
-    /// <param name="outside">variables that win over those of the file within its values</param>
+    /// <param name="outside">variables that win over those of the files within their values</param>
+    /// <param name="values">those of earlier files; gets this file's, with null for a name without a value</param>
     /// <param name="isRaw">all behind the sign is the value, quotes too</param>
     /// <param name="onRewritten">called with the name of each variable whose value differs from its raw text</param>
-    /// <returns>null for a name without a value</returns>
-    public static IReadOnlyDictionary<string, string?> Read(
-        string text, ComposeFile file, Func<string, string?> outside, ProblemList problems, bool isRaw = false,
-        Action<string, ComposePlace>? onRewritten = null)
+    public static void Read(
+        string text, ComposeFile file, Func<string, string?> outside, Dictionary<string, string?> values,
+        ProblemList problems, bool isRaw = false, Action<string, ComposePlace>? onRewritten = null)
     {
-        var reader = new EnvironmentFile(text, file, outside, problems, isRaw) { _onRewritten = onRewritten };
+        var reader = new EnvironmentFile(text, file, outside, values, problems)
+        {
+            _isRaw = isRaw, _onRewritten = onRewritten,
+        };
         while (reader._at < reader._text.Length)
             reader.ReadEntry();
-        return reader._values;
     }
 
     private void ReadEntry()
@@ -63,7 +66,7 @@ internal sealed class EnvironmentFile
         Skip(end < 0 ? line.Length : end + 1);
         try
         {
-            _values[name] = end < 0 ? null : ReadValue(place);
+            _values[name] = end < 0 ? _outside(name) ?? _values.GetValueOrDefault(name) : ReadValue(place);
             if (end >= 0 && line[end] == '=' && _values[name] != line[(end + 1)..])
                 _onRewritten?.Invoke(name, place);
         }
@@ -143,7 +146,9 @@ internal sealed class EnvironmentFile
     private string Expand(string text, ComposePlace place) => VariableText.Expand(
         text, name => _outside(name) ?? _values.GetValueOrDefault(name),
         name => _problems.Warning(place, $"the variable {name} is not set, so an empty string is used"),
-        isLenient: true);
+        // Without the name, which may be a part of a password.
+        onKept: () => _problems.Warning(place, "a $ that no known variable follows is kept, although Docker Compose "
+            + "would remove it with the next word: put the value in single quotes"));
 
     private string RestOfLine()
     {

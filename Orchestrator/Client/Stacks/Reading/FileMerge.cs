@@ -35,16 +35,17 @@ internal static class FileMerge
             ["configs.*.labels"] = Pairs,
             ["services.*.networks"] = Names,
             ["services.*.depends_on"] = Names,
-            ["services.*.ports"] = Keyed(PortKey),
+            ["services.*.ports"] = Ports,
             ["services.*.volumes"] = Keyed(MountKey),
+            ["services.*.devices"] = Keyed(DeviceKey),
             ["services.*.secrets"] = Files("/run/secrets"),
             ["services.*.configs"] = Files("/"),
             ["services.*.extra_hosts"] = Hosts,
-            ["services.*.dns"] = Lists,
+            ["services.*.dns"] = Appended,
             ["services.*.dns_opt"] = Lists,
-            ["services.*.dns_search"] = Lists,
-            ["services.*.env_file"] = Lists,
-            ["services.*.label_file"] = Lists,
+            ["services.*.dns_search"] = Appended,
+            ["services.*.env_file"] = Keyed(PathKey),
+            ["services.*.label_file"] = Keyed(PathKey),
             ["services.*.tmpfs"] = Lists,
         }.ToFrozenDictionary();
 
@@ -85,11 +86,13 @@ internal static class FileMerge
             : above;
 
     /// <summary>Options of one driver mean nothing to another.</summary>
-    private static YamlValue Logging(YamlValue below, YamlValue above, string path) =>
-        below is YamlMap first && above is YamlMap second
-            && Word(second, "driver") is var driver && (driver.Length == 0 || driver == Word(first, "driver"))
-            ? Merge(first, second, path)
-            : above;
+    private static YamlValue Logging(YamlValue below, YamlValue above, string path)
+    {
+        if (below is not YamlMap first || above is not YamlMap second)
+            return above;
+        var (one, other) = (Word(first, "driver"), Word(second, "driver"));
+        return one.Length == 0 || other.Length == 0 || one == other ? Merge(first, second, path) : above;
+    }
 
     /// <summary>A name without a value has a meaning too, so it replaces one with a value.</summary>
     private static YamlValue Pairs(YamlValue below, YamlValue above, string path)
@@ -113,6 +116,29 @@ internal static class FileMerge
     private static YamlList Lists(YamlValue below, YamlValue above, string path) =>
         Joined(below, above, item => item is YamlText text ? text.Text : null);
 
+    /// <summary>For lists whose order counts: a repeated item keeps its first position.</summary>
+    private static YamlList Appended(YamlValue below, YamlValue above, string path) => new(
+        [
+            .. ShortForms.List(below).Items.Concat(ShortForms.List(above).Items)
+                .DistinctBy(item => (item as YamlText)?.Text ?? (object)item),
+        ],
+        above.Place);
+
+    private static YamlList Ports(YamlValue below, YamlValue above, string path) => WarnIfShorter(
+        Joined(below, above, PortKey), Joined(below, above, port => $"{PortKey(port)} {PortOf(port).Target}"), below,
+        "published port");
+
+    /// <param name="merged">as by <c>docker stack deploy</c></param>
+    /// <param name="byCompose">as by Docker Compose</param>
+    private static YamlList WarnIfShorter(YamlList merged, YamlList byCompose, YamlValue below, string key) =>
+        merged with
+        {
+            Warning = merged.Items.Length < byCompose.Items.Length
+                ? $"an entry replaces an earlier one with the same {key}, although Docker Compose would keep both: "
+                    + "list the wanted entries after !override"
+                : (below as YamlList)?.Warning,
+        };
+
     private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
         (below, above, _) => Joined(below, above, keyOf);
 
@@ -122,10 +148,15 @@ internal static class FileMerge
     /// </summary>
     /// <param name="folder">of relative targets</param>
     private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (below, above, _) =>
-        Joined(Joined(below, above, SourceKey), above, item =>
+    {
+        var merged = Joined(Joined(below, above, SourceKey), above, TargetKey);
+        return WarnIfShorter(merged, Joined(below, above, TargetKey), below, "source");
+
+        string? TargetKey(YamlValue item) =>
             (item is YamlMap map && Word(map, "target") is { Length: > 0 } own ? own : SourceKey(item)) is { } name
                 ? Path.Combine(folder, name)
-                : null);
+                : null;
+    };
 
     private static YamlValue Hosts(YamlValue below, YamlValue above, string path) =>
         below is YamlMap first && above is YamlMap second
@@ -142,15 +173,17 @@ internal static class FileMerge
         return new YamlList([.. kept, .. later], above.Place);
     }
 
+    private static ShortPort PortOf(YamlValue port) => port switch
+    {
+        YamlText text => ShortPort.Of(text.Text),
+        YamlMap map => new ShortPort(
+            Word(map, "host_ip"), Word(map, "published"), Word(map, "target"), Word(map, "protocol")),
+        _ => default,
+    };
+
     private static string? PortKey(YamlValue port)
     {
-        var parts = port switch
-        {
-            YamlText text => ShortPort.Of(text.Text),
-            YamlMap map => new ShortPort(
-                Word(map, "host_ip"), Word(map, "published"), Word(map, "target"), Word(map, "protocol")),
-            _ => default,
-        };
+        var parts = PortOf(port);
         var protocol = string.IsNullOrEmpty(parts.Protocol) ? "tcp" : parts.Protocol;
         return string.IsNullOrEmpty(parts.Published)
             ? $"{parts.Target}/{protocol}"
@@ -161,6 +194,16 @@ internal static class FileMerge
     {
         YamlText text => ShortMount.Of(text.Text).Target.TrimEnd('/'),
         YamlMap map => Word(map, "target").TrimEnd('/'),
+        _ => null,
+    };
+
+    private static string? PathKey(YamlValue file) =>
+        file is YamlText text ? Path.Combine(text.Place.Source.Folder, text.Text) : null;
+
+    private static string? DeviceKey(YamlValue device) => device switch
+    {
+        YamlText text => text.Text.Split(':') is [_, ['/', ..] target, ..] ? target : text.Text.Split(':')[0],
+        YamlMap map => Word(map, "target") is { Length: > 0 } target ? target : Word(map, "source"),
         _ => null,
     };
 

@@ -29,17 +29,18 @@ internal sealed class ProjectReader
 
     private YamlMap Read(ImmutableArray<ComposeFile> files)
     {
-        YamlMap? model = null;
-        var included = new List<YamlMap>();
+        var (own, included) = (new List<YamlMap>(), new List<YamlMap>());
         foreach (var file in files)
         {
             var next = ReadFile(file, new ComposePlace(file, 0)) ?? throw new ComposeException(_problems.All);
             if (next.Find("include") is { } include)
                 included.AddRange(ShortForms.List(include).Items.Select(item => Include(item, file)).OfType<YamlMap>());
-            next = next.Without("include");
-            model = model is null ? next : FileMerge.Merge(model, next);
+            own.Add(next.Without("include"));
         }
-        model = WithExtensions(model!);
+        var late = LateExtends.Find(own, _problems);
+        var merged = own.Select(file => WithExtensions(file, late))
+            .Aggregate((all, next) => FileMerge.Merge(all, next));
+        var model = WithExtensions(merged, skipped: []);
         return included.Count == 0 ? model : Override(included.Aggregate(Join), model);
     }
 
@@ -47,6 +48,7 @@ internal sealed class ProjectReader
     {
         if (_sources.ReadText(file.Path, named) is not { } text)
             return null;
+        _sources.Variables.TryAdd(file, Variables);
         var value = YamlReader.Read(text, file, _problems);
         if (value is not YamlMap map)
             throw _problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
@@ -117,7 +119,7 @@ internal sealed class ProjectReader
         return model;
     }
 
-    private YamlMap WithExtensions(YamlMap model)
+    private YamlMap WithExtensions(YamlMap model, HashSet<string> skipped)
     {
         if (model.Find("services") is not YamlMap services)
             return model;
@@ -127,14 +129,16 @@ internal sealed class ProjectReader
         var weight = 0L;
         foreach (var entry in services.Entries)
         {
-            var value = entry.Value is YamlMap service ? Extended(service, services, 0) : entry.Value;
+            var value = entry.Value is YamlMap service && !skipped.Contains(entry.Key)
+                ? Extended(service, services, 0) with { Mark = service.Mark }
+                : entry.Value;
             weight += value.Weight;
             if (weight > YamlReader.Heaviest)
                 throw _problems.Fatal(entry.KeyPlace, "with extends resolved, the services are larger than "
                     + $"{YamlReader.Heaviest / 1_000_000} MB");
             entries.Add(entry with { Value = value });
         }
-        return model.With("services", new YamlMap(entries.ToImmutable(), services.Place));
+        return model.With("services", new YamlMap(entries.ToImmutable(), services.Place) { Mark = services.Mark });
     }
 
     private YamlMap Extended(YamlMap service, YamlMap siblings, int depth)

@@ -20,9 +20,7 @@ internal sealed class ProjectVariables(Func<string, string?> outside, IReadOnlyD
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var path in files)
             if (sources.ReadText(path, named, areNeeded) is { } text)
-                foreach (var (name, value) in EnvironmentFile.Read(
-                    text, sources.Describe(path), other => Find(other) ?? values.GetValueOrDefault(other), problems))
-                    values[name] = value;
+                EnvironmentFile.Read(text, sources.Describe(path), Find, values, problems);
         return new ProjectVariables(Find, values) { StayWritten = StayWritten };
     }
 }

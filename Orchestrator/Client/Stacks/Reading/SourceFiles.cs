@@ -11,6 +11,9 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
     private int _count;
     private long _bytes;
 
+    /// <summary>The variables with which each Compose file was read.</summary>
+    public Dictionary<ComposeFile, ProjectVariables> Variables { get; } = [];
+
     /// <summary>Without a separator at its end.</summary>
     public string FullPath(string path, string folder)
     {

@@ -15,20 +15,20 @@ internal sealed class VariableText
     private readonly string _text;
     private readonly Func<string, string?> _valueOf;
     private readonly Action<string> _onUnset;
-    private readonly bool _isLenient;
+    private readonly Action? _onKept;
     private int _at;
 
-    private VariableText(string text, Func<string, string?> valueOf, Action<string> onUnset, bool isLenient) =>
-        (_text, _valueOf, _onUnset, _isLenient) = (text, valueOf, onUnset, isLenient);
+    private VariableText(string text, Func<string, string?> valueOf, Action<string> onUnset, Action? onKept) =>
+        (_text, _valueOf, _onUnset, _onKept) = (text, valueOf, onUnset, onKept);
 
     /// <param name="onUnset">told the name of a variable that becomes nothing</param>
-    /// <param name="isLenient">as in files of variables, where a dollar often is part of a password: it stays when no
-    /// variable of that name is known</param>
+    /// <param name="onKept">for files of variables, where a dollar is often part of a password: if given, it is kept
+    /// when no variable of that name is known</param>
     /// <exception cref="FormatException">says what is wrong with the text, or missing</exception>
     public static string Expand(
-        string text, Func<string, string?> valueOf, Action<string> onUnset, bool isLenient = false) =>
+        string text, Func<string, string?> valueOf, Action<string> onUnset, Action? onKept = null) =>
         text.Contains('$', StringComparison.Ordinal)
-            ? new VariableText(text, valueOf, onUnset, isLenient).Read(isUsed: true, depth: 0)
+            ? new VariableText(text, valueOf, onUnset, onKept).Read(isUsed: true, depth: 0)
             : text;
 
     private string Read(bool isUsed, int depth)
@@ -60,7 +60,13 @@ internal sealed class VariableText
         var name = TakeName();
         if (name.Length == 0)
             return "$";
-        return _valueOf(name) ?? (_isLenient ? "$" + name : Unset(name, isUsed));
+        if (_valueOf(name) is { } value)
+            return value;
+        if (_onKept is null)
+            return Unset(name, isUsed);
+        if (isUsed)
+            _onKept();
+        return "$" + name;
     }
 
     private string ReadBraced(bool isUsed, int depth)

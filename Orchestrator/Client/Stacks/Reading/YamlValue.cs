@@ -37,6 +37,9 @@ internal sealed record YamlText(string Text, bool IsQuoted, ComposePlace Place) 
 internal sealed record YamlList(ImmutableArray<YamlValue> Items, ComposePlace Place) : YamlValue(Place)
 {
     public override long Weight { get; } = OwnWeight + Items.Sum(item => item.Weight);
+
+    /// <summary>About the merge that has made this list; reported when the list is used.</summary>
+    public string? Warning { get; init; }
 }
 
 internal sealed record YamlMap(ImmutableArray<YamlEntry> Entries, ComposePlace Place) : YamlValue(Place)

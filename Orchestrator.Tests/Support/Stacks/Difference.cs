@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Orchestrator.Tests.Unit.Stacks;
+namespace Orchestrator.Tests.Support.Stacks;
 
 /// <summary>Where two answers of an engine mean something else to a client.</summary>
 internal static class Difference

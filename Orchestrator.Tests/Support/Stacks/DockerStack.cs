@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Stacks;
 
-namespace Orchestrator.Tests.Unit.Stacks;
+namespace Orchestrator.Tests.Support.Stacks;
 
 /// <summary>A folder with Compose files, the commands that deploy them, and what Docker answered.</summary>
 internal sealed class DockerStack
@@ -42,7 +42,7 @@ internal sealed class DockerStack
             Variable = environment.GetValueOrDefault,
             ReadFile = path => File.Exists(path) ? File.ReadAllBytes(path) : null,
         };
-        return new DockerCommand(input, (int)result["exit"]! != 0, (string)result["stderr"]!);
+        return new DockerCommand(input, (int)result["exit"]! != 0, (string)result["stderr"]!, environment);
     }
 
     /// <summary>Without what the engine chose, and what other requests decide.</summary>
@@ -65,4 +65,4 @@ internal sealed class DockerStack
     }
 }
 
-internal sealed record DockerCommand(ComposeInput Input, bool IsRefused, string Message);
+internal sealed record DockerCommand(ComposeInput Input, bool IsRefused, string Message, IReadOnlyDictionary<string, string> Environment);

@@ -1,0 +1,15 @@
+using System.Text.RegularExpressions;
+
+namespace Orchestrator.Client.Stacks.Reading;
+
+/// <summary>Recognizes unquoted values that change when they are parsed by their YAML type and printed.</summary>
+internal static partial class PlainScalars
+{
+    /// <summary>Such as <c>3.10</c>, <c>0755</c>, <c>0x1f</c>, <c>1e3</c>, <c>1_000</c> and <c>True</c>.</summary>
+    [GeneratedRegex(@"^(True|TRUE|False|FALSE|-?(\d*\.\d*0|\d+\.|\.\d+|0\d+|0x[\da-fA-F]+|0o[0-7]+|0b[01]+"
+        + @"|[\d.]*\d[eE][-+]?\d+|\d+(_\d+)+)|\+\d[\d.]*|\d{4}-\d\d?-\d\d?([T ]\d\d:.*)?)$")]
+    private static partial Regex Rewritten { get; }
+
+    public static bool IsRewritten(YamlText value) =>
+        value is { IsQuoted: false, Text.Length: < 64 } && Rewritten.IsMatch(value.Text);
+}
