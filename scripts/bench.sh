@@ -15,7 +15,7 @@
 # stack: deploys 300 services with managed builds of this version and of version 0.3. With SWARMNET_BENCH_BASELINE,
 # it compares the native binary with that one.
 #
-# autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/reference/benchmarks.md.
+# autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/reference/autoscaling.md.
 #
 # failover: pauses in the writes to samples/postgres-ha. Fails above 30 s for a lost host, or 10 s for an update.
 #
