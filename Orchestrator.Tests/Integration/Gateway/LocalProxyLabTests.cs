@@ -24,7 +24,7 @@ internal sealed class LocalProxyLabTests
     }
 
     private static string[] Request(string address) =>
-        ["wget", "-S", "-Y", "off", "-T", "10", "-O", "-", "--header", "Host: site.test", "--header", "X-Forwarded-Proto: https", $"http://{address}/ok"];
+        ["wget", "-S", "-Y", "off", "-O", "-", "--header", "Host: site.test", "--header", "X-Forwarded-Proto: https", $"http://{address}/ok"];
 
     private static bool IsRedirected(ProgramResult result) => result.All.Contains("HTTP/1.1 30", StringComparison.Ordinal);
 }

@@ -67,7 +67,7 @@ internal sealed class ComposeOracleTests
         var input = new ComposeInput
         {
             Name = "shop", Files = [.. project.Named], Profiles = [.. project.Profiles], Builds = true,
-            EnvironmentFiles = [.. project.EnvironmentFiles], Folder = folder, Home = "/home/user",
+            EnvironmentFiles = [.. project.EnvironmentFiles], Folder = Path.Join(folder, project.WorkingFolder), Home = "/home/user",
             Variable = project.Environment.GetValueOrDefault,
             ReadFile = path => File.Exists(path) ? File.ReadAllBytes(path) : null,
         };
@@ -77,7 +77,7 @@ internal sealed class ComposeOracleTests
     private async Task CompareAsync(ComposeInput input, IReadOnlyDictionary<string, string> environment)
     {
         var resolved = await ResolveAsync(input, environment);
-        var ours = Outcome.Of(input.Files.IsEmpty ? input with { Files = [.. StackPlanner.FilesOfVariable(input)] } : input);
+        var ours = Outcome.Of(input.Files.IsEmpty ? input with { Files = [.. StackPlanner.FilesOfVariable(input)], IsSelectedByVariable = true } : input);
         var differences = Differences(input, resolved, ours).ToList();
         differences.RemoveAll(found => Known.Any(known => known.Explains(found, ours.Problems)));
         Assert.That(differences, Is.Empty, string.Join('\n', differences));
@@ -87,7 +87,7 @@ internal sealed class ComposeOracleTests
     {
         if (resolved.ExitCode != 0)
             return ours.Plan is null ? [] : [$"Compose refuses: {resolved.Errors.Trim().Split('\n')[^1]}"];
-        var file = Path.Join(Path.GetDirectoryName(Path.GetFullPath(input.Files.FirstOrDefault() ?? "x", input.Folder)), "resolved.yaml");
+        var file = Path.Join(input.Folder, "resolved.yaml");
         var theirs = Outcome.Of(input with
         {
             Files = [file], Profiles = ["*"],

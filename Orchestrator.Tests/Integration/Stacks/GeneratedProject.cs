@@ -90,6 +90,9 @@ internal sealed class GeneratedProject
 
     public Dictionary<string, string> Environment { get; } = new() { ["TOKEN"] = "secret" };
 
+    /// <summary>Relative to the project.</summary>
+    public string WorkingFolder { get; private set; } = "";
+
     public List<string> Profiles { get; } = [];
 
     public List<string> EnvironmentFiles { get; } = [];
@@ -121,7 +124,9 @@ internal sealed class GeneratedProject
         if (!Chance(0.2))
             return;
         var separator = Chance(0.3) ? Environment["COMPOSE_PATH_SEPARATOR"] = "," : ":";
-        Environment["COMPOSE_FILE"] = string.Join(separator, Named);
+        if (EnvironmentFiles.Count == 0 && !Environment.ContainsKey("COMPOSE_ENV_FILES") && Chance(0.5))
+            WorkingFolder = "other";
+        Environment["COMPOSE_FILE"] = string.Join(separator, Named.Select(name => WorkingFolder == "" ? name : $"../{name}"));
         Named.Clear();
     }
 

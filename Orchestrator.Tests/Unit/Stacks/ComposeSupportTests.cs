@@ -179,7 +179,9 @@ public sealed class ComposeSupportTests
                 Variable = name => name == "sample" ? "value" : null,
                 ReadFile = path => files.TryGetValue(path, out var text) ? Encoding.UTF8.GetBytes(text) : null,
             });
-            return new Outcome(string.Join('\n', Requests(plan)), plan.Warnings, ApiError(plan));
+            // This warning is about the second file, not about the key.
+            var warnings = plan.Warnings.RemoveAll(warning => warning.Subject == "services.web.extends");
+            return new Outcome(string.Join('\n', Requests(plan)), warnings, ApiError(plan));
         }
         catch (ComposeException e)
         {

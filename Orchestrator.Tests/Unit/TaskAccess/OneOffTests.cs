@@ -73,6 +73,19 @@ public sealed class OneOffTests
     }
 
     [Test]
+    public async Task Neither_a_second_command_nor_a_new_service_writes_beside_the_task()
+    {
+        await CreateAsync("--replicas 0 --mount src=data,dst=/data postgres");
+        await StartJobAsync("shop_app");
+        var second = OneOffPlan.For(State, State.Service(_shop.IdOf("app"))!, null, "second", Manager, _shop.Cluster.Plane.Now);
+        Assert.That(second.Spec.Template.Container.Mounts.Single().ReadOnly);
+
+        await _shop.SucceedAsync("service rm shop_app");
+        await CreateAsync("--mount src=data,dst=/data postgres");
+        Assert.That(State.TasksOf(_shop.IdOf("app")).Values.Select(WriterGate.MayRun), Is.EqualTo([false]));
+    }
+
+    [Test]
     public async Task The_task_may_call_what_its_service_may_call()
     {
         await CreateAsync("app");

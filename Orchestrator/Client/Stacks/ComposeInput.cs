@@ -16,6 +16,9 @@ public sealed record ComposeInput
     /// <summary>They replace <c>.env</c>, and later ones win.</summary>
     public ImmutableArray<string> EnvironmentFiles { get; init; } = [];
 
+    /// <summary><c>COMPOSE_FILE</c> has selected the files, so the present folder's <c>.env</c> comes first.</summary>
+    public bool IsSelectedByVariable { get; init; }
+
     /// <summary>The images of services with a <c>build</c> section will be built.</summary>
     public bool Builds { get; init; }
 

@@ -102,16 +102,19 @@ public static class StackPlanner
             var given = new ComposePlace(sources.Describe(folder, folder), 0);
             if (paths.IsEmpty)
                 throw problems.Fatal(given, "no Compose file is specified");
-            var named = new Dictionary<string, string?> { [NameVariable] = input.Name };
+            var named = new Dictionary<string, string?> { [NameVariable] = input.Name is "" ? null : input.Name };
             var listed = input.EnvironmentFiles.IsEmpty
                 ? [.. (input.Variable("COMPOSE_ENV_FILES") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)]
                 : input.EnvironmentFiles;
             var own = listed.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
             var readsDefault = own.IsEmpty
                 && input.Variable("COMPOSE_DISABLE_ENV_FILE") is not ("1" or "t" or "T" or "true" or "True" or "TRUE");
-            var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }.Within(
-                readsDefault ? [Path.Join(folder, ProjectVariables.DefaultFile)] : own, given, sources, problems,
-                areNeeded: !own.IsEmpty);
+            var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }
+                .Within(own, given, sources, problems, areNeeded: true);
+            string[] folders = input.IsSelectedByVariable ? [input.Folder, folder] : [folder];
+            foreach (var place in readsDefault ? folders.Distinct() : [])
+                variables = variables.Within(
+                    [Path.Join(place, ProjectVariables.DefaultFile)], given, sources, problems);
             return new StackFiles(
                 [.. paths.Select(path => sources.Describe(path, folder))], new StackReading(sources, variables),
                 problems);

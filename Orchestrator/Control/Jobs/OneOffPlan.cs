@@ -51,33 +51,46 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
                 Placement = PlacementOf(state, original, model),
             },
         };
-        return WithSharedData(spec, source, state.TasksOf(source.Id).Values.Any(task => IsUp(task, now)));
+        var isUp = state.TasksOf(source.Id).Values.Any(task => IsUp(task, now));
+        return WithSharedData(spec, source, isUp ? source : OtherWriter(state, spec));
     }
 
-    private static OneOffPlan WithSharedData(ServiceSpec spec, Service source, bool isUp)
+    /// <returns>the job of another <c>exec --new</c> that writes to the same data, or null</returns>
+    public static Service? OtherWriter(StateSnapshot state, ServiceSpec job)
     {
-        var (container, name) = (spec.Template.Container, source.Spec.Name);
+        var own = WritableMounts.Of(job.Template).Where(HoldsData).Select(mount => mount.Source).ToHashSet();
+        return FeatureIndex.OneOffs(state).FirstOrDefault(other => other.Namespace == job.Namespace
+            && other.Spec.Name != job.Name
+            && WritableMounts.Of(other.Spec.Template).Any(mount => own.Contains(mount.Source)));
+    }
+
+    /// <param name="writer">the service that uses the data now; null if none does</param>
+    private static OneOffPlan WithSharedData(ServiceSpec spec, Service source, Service? writer)
+    {
+        var (container, name) = (spec.Template.Container, (writer ?? source).Spec.Name);
         var shared = WritableMounts.Of(container).Where(HoldsData).ToList();
         if (shared.Count == 0)
             return new(spec, null);
         var targets = string.Join(", ", shared.Select(mount => mount.Target));
         var isHeld = !source.Spec.Mode.IsJob
             && WritableMounts.NeedSingleWriter(source.Spec.Template, source.Spec.Update?.Order);
-        if (!isUp && isHeld)
+        if (writer is null && isHeld)
             return new(
                 spec with { Labels = spec.Labels.Add(OneOffLabels.Exclusive, "true") },
                 $"service {name} starts no task until this command ends, because both write to {targets}");
-        if (!isUp || !(DatabaseImages.IsDatabase(container) || ServiceOptions.Exclusive.Of(source.Spec)))
+        if (writer is null || !(DatabaseImages.IsDatabase(container) || ServiceOptions.Exclusive.Of(source.Spec)))
             return new(spec, $"this command can write to {targets} at the same time as service {name}");
         container = container with
         {
             Mounts =
                 [.. container.Mounts.Select(mount => shared.Contains(mount) ? mount with { ReadOnly = true } : mount)],
         };
+        var fix = writer.Id == source.Id
+            ? $"first run: swarmnet service scale {name}=0{Namespaces.Flag(source.Namespace)}"
+            : "wait for that command to end";
         return new(
             spec with { Template = spec.Template with { Container = container } },
-            $"{targets} is read-only, because service {name} is running on it. To write there, first run: "
-            + $"swarmnet service scale {name}=0{Namespaces.Flag(source.Namespace)}");
+            $"{targets} is read-only, because service {name} is running on it. To write there, {fix}");
     }
 
     private static bool HoldsData(Mount mount) =>

@@ -75,9 +75,15 @@ internal sealed class WriterGate
             : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
 
-    private static IEnumerable<ServiceTask> TasksOfExclusiveOneOffs(StateSnapshot state, ServiceId source) =>
-        FeatureIndex.OneOffsOf(state, source).Where(one => one.Spec.Labels.ContainsKey(OneOffLabels.Exclusive))
-            .SelectMany(one => state.TasksOf(one.Id).Values);
+    /// <summary>A service that is removed and created again has another id.</summary>
+    private static IEnumerable<ServiceTask> TasksOfExclusiveOneOffs(StateSnapshot state, ServiceId service) =>
+        from job in FeatureIndex.OneOffs(state)
+        let source = job.Spec.Labels[OneOffLabels.Source]
+        where job.Spec.Labels.ContainsKey(OneOffLabels.Exclusive) && job.Id != service
+            && job.Namespace == state.Service(service)?.Namespace
+            && (source == service.Value || !state.Services.ContainsKey(source))
+        from task in state.TasksOf(job.Id).Values
+        select task;
 
     /// <summary>A volume that binds a directory has two sources: its name in the engine, and the path.</summary>
     private IEnumerable<string> SourcesOf(ServiceTask task)

@@ -89,22 +89,22 @@ internal static class ComposeFiles
     private static ComposeInput InputOf(Invocation run, InputFiles files, string stack)
     {
         var input = files.ToInput(stack, files.Named) with { EnvironmentFiles = [.. run.List(EnvironmentFiles)] };
-        return input.Files.IsEmpty ? input with { Files = [.. DefaultFiles(files, input)] } : input;
+        return input.Files.IsEmpty ? WithDefaultFiles(files, input) : input;
     }
 
     /// <summary>Released scripts rely on the standard name, while the variable may select a developer's files.
     /// </summary>
-    private static string[] DefaultFiles(InputFiles files, ComposeInput input)
+    private static ComposeInput WithDefaultFiles(InputFiles files, ComposeInput input)
     {
         var selected = StackPlanner.FilesOfVariable(input);
         if (selected.Length > 0 && !Array.Exists(Usual, name => IsThere(files, files.FullPath(name))))
-            return selected;
+            return input with { Files = [.. selected], IsSelectedByVariable = true };
         var usual = FindUsual(files);
         if (selected.Length > 0 && !selected.Select(files.FullPath).SequenceEqual([files.FullPath(usual)]))
             files.Context.Error.WriteLine($"{usual}: warning: only this file is read, although Docker Compose would "
                 + $"follow {StackPlanner.FileVariable}. To do so, add -c {string.Join(" -c ", selected)}; to read only "
                 + $"this file, add -c {usual}");
-        return [usual];
+        return input with { Files = [usual] };
     }
 
     private static string FindUsual(InputFiles files)
@@ -113,6 +113,9 @@ internal static class ComposeFiles
             ?? throw CliException.Usage(
                 "no Compose file found", $"in {files.Context.Folder}: {string.Join(", ", Usual)}",
                 $"Specify a file with {Files} FILE, or - for standard input");
+        if (found == Usual[2] && IsThere(files, files.FullPath(Usual[3])))
+            files.Context.Error.WriteLine($"{found}: warning: this file is read, although Docker Compose would read "
+                + $"{Usual[3]}. Select one with -c");
         // Not merged, because an override file often has settings for development.
         foreach (var name in Usual.Select(name => name.Replace(".", ".override.", StringComparison.Ordinal)))
             if (IsThere(files, files.FullPath(name)))

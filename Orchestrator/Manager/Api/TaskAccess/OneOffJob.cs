@@ -2,6 +2,7 @@ using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;
@@ -60,6 +61,9 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         // The leader may have released a task before it saw the job.
         if (plan.IsExclusive && !await manager.WaitUntilAsync(IsAlone, PlacementTimeout, ct))
             throw ApiException.Conflict($"service {source.Spec.Name} has started again: repeat the command");
+        if (plan.IsExclusive && OneOffPlan.OtherWriter(manager.State, plan.Spec) is { } other
+            && other.Spec.Labels.ContainsKey(OneOffLabels.Exclusive))
+            throw ApiException.Conflict($"{other.Spec.Name} has started on the same data: repeat the command");
         return task;
 
         ServiceTask? TaskOf(StateSnapshot state) => state.TasksOf(id).Values.MinBy(one => one.Meta.CreatedAt);
