@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Unit.Rules;
 public sealed class CommandIsolationTests
 {
     /// <summary>Only the context of a real process leads to these files.</summary>
-    private const string Adapters = "Browser|CredentialHelper|HttpDownload|LocalDocker|OutputFile|PrivateFolder|SecretFile|SecretPrompt|SshStream";
+    private const string Adapters = "Browser|CredentialHelper|HttpDownload|LocalDocker|OutputFile|PrivateFolder|SecretFile|SecretPrompt|SshLogins|SshStream";
 
     [TestCase(
         $@"(ChildProcess|LibC|Posix|Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"

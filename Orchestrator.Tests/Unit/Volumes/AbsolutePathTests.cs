@@ -10,6 +10,7 @@ public sealed class AbsolutePathTests
 
     private CommandCluster _shop = null!;
     private bool _isShared;
+    private string _nodeWithContent = "c";
 
     private PathHome? Home => PathHomes.Of(_shop.Cluster.State, _shop.Cluster.State.Service(_shop.IdOf("db"))!.Spec);
 
@@ -20,7 +21,7 @@ public sealed class AbsolutePathTests
         _shop.Host.Context.Manager = _shop.Host.Context.Manager! with
         {
             Streams = new ScriptedNodes((node, _, stream) =>
-                ScriptedNodes.SendAsync(stream, new PathReport { HasAll = node.Value == "c", OnLocalDisk = !_isShared })),
+                ScriptedNodes.SendAsync(stream, new PathReport { HasAll = node.Value == _nodeWithContent, OnLocalDisk = !_isShared })),
         };
     }
 
@@ -49,6 +50,29 @@ public sealed class AbsolutePathTests
     }
 
     [Test]
+    public async Task A_reader_runs_beside_the_writer()
+    {
+        await _shop.DeployAsync("a: volumes: ['/srv/db/log:/log:ro']", "b: volumes: ['/srv/db:/data:ro']", Database);
+        Assert.That(_shop.NodesOf("a", "b", "db"), Is.EqualTo("ccc"));
+    }
+
+    [TestCase("db: volumes: ['/srv/db:/data:ro']", "which has content only on c")]
+    [TestCase(Database + ", deploy: {placement: {constraints: [node.hostname==b]}}", "starts on node b, but /srv/db has content only on c")]
+    public async Task A_service_that_may_miss_the_content_gets_a_warning(string service, string warning) =>
+        Assert.That(await _shop.DeployAsync(service), Does.Contain(warning));
+
+    [Test]
+    public async Task A_path_that_no_node_has_is_created_and_a_later_deployment_changes_nothing()
+    {
+        _nodeWithContent = "";
+        await _shop.DeployAsync(Database);
+        _nodeWithContent = _shop.NodesOf("db");
+        await _shop.DeployAsync(Database);
+        var service = _shop.Cluster.State.Service(_shop.IdOf("db"))!;
+        Assert.That((service.Revision, service.Spec.Template.Container.Mounts.Single().Bind?.CreateMountpoint), Is.EqualTo((1, true)));
+    }
+
+    [Test]
     public async Task A_path_on_shared_storage_gets_no_home()
     {
         _isShared = true;
@@ -60,7 +84,7 @@ public sealed class AbsolutePathTests
     public async Task An_existing_service_keeps_its_placement()
     {
         await _shop.DeployAsync("db: user: ann");
-        await _shop.DeployAsync(Database, "cache: volumes: [/srv/db:/data]");
+        Assert.That(await _shop.DeployAsync(Database, "cache: volumes: [/srv/db:/data]"), Does.Contain("shop_db is not bound to a node by /srv/db"));
         Assert.That(Home, Is.Null);
     }
 }

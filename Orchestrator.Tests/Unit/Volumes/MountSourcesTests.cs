@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Tests.Unit.Volumes;
 
 public sealed class MountSourcesTests

@@ -153,10 +153,10 @@ public sealed class UploadedPathTests
     }
 
     [Test]
-    public async Task A_moved_path_of_a_removed_stack_does_not_start_empty()
+    public async Task A_moved_path_of_a_removed_stack_does_not_start_empty([Values("../data:/d", "./app/data:/d")] string volumes)
     {
         await _host.ApplyAsync(Change.Create(new Volume { Id = "0123456789", Name = "shop_path.data", EngineName = "shop_path.data", NodeId = FakeNode.Id }));
-        Assert.That((await RunAsync("../data:/d", "")).Error, Does.Contain("would start without the data in volume shop_path.data"));
+        Assert.That((await RunAsync(volumes, "")).Error, Does.Contain("would start without the data in volume shop_path.data"));
         Assert.That(_host.State.Services, Is.Empty);
     }
 

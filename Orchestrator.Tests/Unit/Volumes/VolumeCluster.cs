@@ -135,7 +135,10 @@ internal sealed class VolumeCluster
             Plane.Settle();
             foreach (var task in State.Tasks.Values.Where(task => task.Status.State.HoldsResources() && task.Status.State != task.Desired
                 && State.Node(task.NodeId!.Value)?.IsReady == true))
-                Report(task, task.Desired > TaskState.Shutdown ? TaskState.Shutdown : task.Desired);
+                if (task.Desired != TaskState.Complete || !State.SpecOf(task).Labels.ContainsKey(OneOffLabels.Source))
+                    Report(task, task.Desired > TaskState.Shutdown ? TaskState.Shutdown : task.Desired);
+                else if (task.Status.State != TaskState.Running)
+                    Report(task, TaskState.Running);
             var controller = new VolumeController();
             foreach (var key in controller.KeysOf(new StateChange(State, null), State))
                 foreach (var part in controller.Decide(new ReconcileContext(State, Plane.Now, Plane.Ids), key).Parts)

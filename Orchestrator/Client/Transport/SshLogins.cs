@@ -50,7 +50,7 @@ internal sealed class SshLogins
             var first = login.First is { IsRunning: true } running ? $"{running.ProcessId}" : "";
             var stream = new SshStream(
                 ChildProcess.Start(
-                    ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", login.Socket, first, .. arguments])),
+                    ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", login.ControlPath, first, .. arguments])),
                 carriesHttp: arguments[^1] == SshAddress.DialCommand);
             _logins[key] = first.Length > 0 ? login : login with { First = stream };
             return stream;
@@ -95,5 +95,5 @@ internal sealed class SshLogins
     }
 
     /// <param name="First">the connection that logs in</param>
-    private sealed record Login(string Socket, SshStream? First);
+    private sealed record Login(string ControlPath, SshStream? First);
 }

@@ -12,8 +12,8 @@ public sealed record PathBindRequestDto
     public IReadOnlyDictionary<string, string>? Paths { get; set; }
 
     /// <summary>
-    /// Other sources, which are bound only for new services that write to them. Each has the host names of the nodes
-    /// where it has content.
+    /// Other sources, which are bound only for new services. Each has the host names of the nodes where it has
+    /// content.
     /// </summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
 
@@ -66,6 +66,12 @@ public sealed record PathNodesDto
 {
     /// <summary>Host names.</summary>
     public IReadOnlyList<string> Nodes { get; set; } = [];
+
+    /// <summary>The host names of the nodes where a path is missing or an empty folder.</summary>
+    public IReadOnlyList<string> EmptyNodes { get; set; } = [];
+
+    /// <summary>Every node of the cluster has responded.</summary>
+    public bool IsComplete { get; set; }
 
     /// <summary>Nodes have responded, and none has a socket, a device or a shared file system at these paths.</summary>
     public bool OnLocalDisk { get; set; }

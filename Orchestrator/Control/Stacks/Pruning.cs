@@ -4,6 +4,7 @@ using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Stacks;
 

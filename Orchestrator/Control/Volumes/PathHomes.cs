@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
@@ -23,7 +24,7 @@ internal static class PathHomes
     /// <summary>All host paths that the spec mounts, bound or not.</summary>
     public static IEnumerable<ProjectPath> HostPathsOf(ServiceSpec spec) =>
         from mount in spec.Template.AllMounts()
-        group mount by MountSources.HostPathOf(mount) into mounts
+        group mount by MountPaths.HostPathOf(mount) into mounts
         where mounts.Key is not null
         select new ProjectPath { Source = mounts.Key, IsWritable = mounts.Any(mount => !mount.ReadOnly) };
 

@@ -140,7 +140,7 @@ internal static class StackPaths
             return steps.NewFolders;
         }
         ServiceUpdateCalls.Warn(run, bound.Warnings);
-        foreach (var path in bound.Paths.Where(path => steps.AbsolutePaths.ContainsKey(path.Source)))
+        foreach (var path in bound.Paths.Where(path => path.Writable && steps.AbsolutePaths.ContainsKey(path.Source)))
             run.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
                 + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs."));
         var sources = paths.Keys.Select(Normalize).ToHashSet();

@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Core.Model;

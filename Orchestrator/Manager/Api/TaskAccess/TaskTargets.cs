@@ -49,8 +49,8 @@ internal static class TaskTargets
         var service = Candidates(state, text).Select(task => state.Service(task.ServiceId)).FirstOrDefault()
             ?? state.ServiceNamed(text);
         var command = service is null ? "swarmnet service ls" : $"swarmnet service ps {service.Spec.Name}";
-        return ApiException.Conflict($"{text} has no running task: check its state with \"{command}\""
-            + (service is null ? "" : ", or run a command in a new task with \"swarmnet exec --new\""));
+        var alternative = service is null ? "" : "use exec --new, or ";
+        return ApiException.Conflict($"{text} has no running task: {alternative}check its state with \"{command}\"");
     }
 
     private static IEnumerable<ServiceTask> WithContainer(StateSnapshot state, List<ServiceTask> tasks, string name)

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Volumes;

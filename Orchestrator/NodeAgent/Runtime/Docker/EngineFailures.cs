@@ -34,7 +34,7 @@ internal static class EngineFailures
 
     /// <summary>The engine has no error code for a bind source that it cannot mount, but names the path.</summary>
     public static string? RefusedPath(RuntimeException failure, IEnumerable<Mount> mounts) =>
-        mounts.Select(MountSources.HostPathOf).OfType<string>()
+        mounts.Select(MountPaths.HostPathOf).OfType<string>()
             .Where(path => failure.Failure == RuntimeFailure.Rejected
                 && failure.Message.Contains(path, StringComparison.Ordinal))
             .MaxBy(path => path.Length);

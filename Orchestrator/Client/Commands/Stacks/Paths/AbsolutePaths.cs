@@ -1,9 +1,10 @@
 using Orchestrator.Client.Commands.Volumes;
-using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Finds the absolute paths that get a home node, as project paths do.</summary>
+/// <summary>Finds the absolute paths that get a home node, as project paths do, and warns about the others.</summary>
 internal static class AbsolutePaths
 {
     /// <summary>Existing services keep their placement: their data may be on several nodes already.</summary>
@@ -11,19 +12,61 @@ internal static class AbsolutePaths
     public static async Task<IReadOnlyDictionary<string, IReadOnlyList<string>>> FindAsync(
         Invocation run, StackSteps steps, CancellationToken ct)
     {
-        var written =
+        var uses = (
             from step in steps.Services
-            where step is { Before: null, Wanted.Mode: not ({ Global: not null } or { GlobalJob: not null }) }
+            where step.Wanted.Mode is not ({ Global: not null } or { GlobalJob: not null })
             from mount in step.Wanted.Mounts()
-            where mount is { Type: "bind", ReadOnly: false } && !steps.ProjectPaths.ContainsKey(mount.Source!)
-            select MountSources.Normalize(mount.Source!);
+            where mount.Type == "bind" && !steps.ProjectPaths.ContainsKey(mount.Source!)
+            let path = MountSources.Normalize(mount.Source!)
+            where MayHoldData(path)
+            select new Use(path, step, mount)).ToList();
+        uses.ForEach(KeepCreation);
+        var written = uses.FindAll(use => use is { Step.Before: null, Mount.ReadOnly: false });
         var found = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
-        foreach (var path in written.Distinct().Where(MayHoldData))
-            if (await run.Api.FindPathsAsync([path], ct) is { OnLocalDisk: true } search)
-                found[path] = search.Nodes;
+        foreach (var added in uses.Where(use => use.Before is null).GroupBy(use => use.Path))
+        {
+            if (await run.Api.FindPathsAsync([added.Key], ct) is not { OnLocalDisk: true } search)
+                continue;
+            var isBound = written.Exists(use => MountSources.Overlap(use.Path, added.Key));
+            if (isBound)
+                found[added.Key] = search.Nodes;
+            foreach (var use in added)
+            {
+                if (!isBound || use.Step.Before is not null)
+                    WarnOfUnbound(run, use, search);
+                else if (search is { Nodes.Count: 0, IsComplete: true }) // as Docker Compose does
+                    use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
+            }
+        }
         return found;
     }
 
     private static bool MayHoldData(string path) => MountSources.MayHoldData(path) && !MountSources.IsSystemPath(path)
         && !path.Contains("{{", StringComparison.Ordinal);
+
+    /// <summary>Dropping the option that the first deployment has added would replace the tasks.</summary>
+    private static void KeepCreation(Use use)
+    {
+        if (use.Before?.BindOptions is { CreateMountpoint: true })
+            use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
+    }
+
+    private static void WarnOfUnbound(Invocation run, Use use, PathNodesDto search)
+    {
+        var isUneven = search is { Nodes.Count: > 0, EmptyNodes.Count: > 0 };
+        var mayDiverge = !use.Mount.ReadOnly && search.Nodes.Count + search.EmptyNodes.Count > 1;
+        var spec = use.Step.Wanted;
+        if (!(isUneven || mayDiverge) || spec.TaskTemplate?.Placement?.Constraints is [_, ..]
+            || ServiceOptions.VolumeFailover.Read(spec.Labels))
+            return;
+        run.Error.WriteLine($"Warning: service {use.Step.Name} is not bound to a node by {use.Path}"
+            + (isUneven ? $", which has content only on {string.Join(", ", search.Nodes)}" : "")
+            + ". Add a placement constraint.");
+    }
+
+    private sealed record Use(string Path, ServiceStep Step, MountDto Mount)
+    {
+        /// <summary>The service's deployed mount of the path.</summary>
+        public MountDto? Before => Step.Before?.Spec.Mounts().FirstOrDefault(old => old.Source == Mount.Source);
+    }
 }

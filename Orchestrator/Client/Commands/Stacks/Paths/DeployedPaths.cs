@@ -25,6 +25,10 @@ internal sealed class DeployedPaths(
 
     public bool HasUploadsOrVolumes => _uploads.Count > 0 || MountedVolumePaths.Any();
 
+    /// <summary>The paths that have volumes, if the stack has no services.</summary>
+    public IEnumerable<string> PathsOfRemovedStack =>
+        services.Count > 0 ? [] : _volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>();
+
     private IEnumerable<string> MountedVolumePaths => services.SelectMany(spec => spec.Mounts())
         .Select(mount => mount.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel)).OfType<string>();
 

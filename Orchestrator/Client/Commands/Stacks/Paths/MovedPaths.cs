@@ -40,6 +40,7 @@ internal static class MovedPaths
         foreach (var name in names.Where(name => !deployed.IsInUse(name) && deployed.VolumePaths([name]).Count == 0))
         {
             var former = ((string[])["./", "./../", "./../../"]).Select(start => start + EndOf(name))
+                .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameEnd(name, other)))
                 .FirstOrDefault(other => !names.Contains(other) && deployed.HasVolumeOf(other));
             if (former is not null)
                 throw new CliException(

@@ -1,6 +1,7 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
@@ -81,7 +82,7 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         if (ServiceOptions.VolumeFailover.Of(stored) || PathHomes.Of(state, stored) is not null)
             return false;
         var targets = user.Spec.Template.AllMounts()
-            .Where(mount => user.Paths.Any(path => path.Source == MountSources.HostPathOf(mount)))
+            .Where(mount => user.Paths.Any(path => path.Source == MountPaths.HostPathOf(mount)))
             .Select(mount => mount.Target).ToHashSet();
         return PathHomes.HostPathsOf(stored).Any(user.Overlaps)
             || stored.Template.AllMounts().Any(mount => mount.Type == MountType.Bind && targets.Contains(mount.Target));
@@ -110,6 +111,10 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         if (sharers.Find(row => row.Home!.NodeId != home.NodeId && PathHomes.ShareData(own, row.Home)) is { } apart)
             Warnings.Add($"{name} and {apart.PlainName} mount the same path, but constraints or volumes keep them on "
                 + $"nodes {home.Hostname} and {apart.Home!.Hostname}: they will not see each other's files");
+        foreach (var nodes in user.NodesWithContent.Where(nodes => !nodes.Contains(home.Hostname)))
+            Warnings.Add($"{name} starts on node {home.Hostname}, but {nodes.Key} has content only on "
+                + $"{string.Join(", ", nodes)}. To use that data, run: swarmnet volume reset --node {nodes.First()} "
+                + $"{ShellWords.Quote(nodes.Key)}{Namespaces.Flag(user.Spec.Namespace)}");
         if (AutoscaleOptions.MostAtOnce(user.Spec) > 1 && state.Nodes.Count > 1)
             Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
                 + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
@@ -128,7 +133,7 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         return HomeOn(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(one => one.Id)] };
 
         (int, int) Rank(Node node) => (
-            -group.SelectMany(one => one.NodesWithContent).Count(name => name == node.Description.Hostname),
+            -group.SelectMany(one => one.NodesWithContent).Count(nodes => nodes.Contains(node.Description.Hostname)),
             state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
     }
 

@@ -6,6 +6,7 @@ using Orchestrator.Control.Access;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
 using Orchestrator.Manager.Api.Services.Specs;

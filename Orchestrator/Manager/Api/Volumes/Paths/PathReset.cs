@@ -1,6 +1,7 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 

@@ -29,9 +29,12 @@ internal static class PathSearch
                 if (await ExamineAsync(manager.Streams, node.Id, request, life.Token) is { } report)
                     reports.Enqueue((node.Description.Hostname, report));
             });
+        var nodes = reports.OrderBy(one => one.Node, StringComparer.Ordinal)
+            .ToLookup(one => one.Report.HasAll, one => one.Node);
         return new()
         {
-            Nodes = [.. reports.Where(one => one.Report.HasAll).Select(one => one.Node).Order(StringComparer.Ordinal)],
+            Nodes = [.. nodes[true]], EmptyNodes = [.. nodes[false]],
+            IsComplete = reports.Count == manager.State.Nodes.Count,
             OnLocalDisk = !reports.IsEmpty && reports.All(one => one.Report.OnLocalDisk),
         };
     }

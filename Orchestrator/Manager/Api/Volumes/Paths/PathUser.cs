@@ -1,4 +1,5 @@
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
@@ -19,8 +20,9 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
             .Select(mount => mount.Name),
     ];
 
-    /// <summary>The host names of the nodes where its absolute paths have content.</summary>
-    public ImmutableArray<string> NodesWithContent { get; private init; } = [];
+    /// <summary>For each of its absolute paths, the host names of the nodes where it has content.</summary>
+    public ILookup<string, string> NodesWithContent { get; private init; } =
+        Array.Empty<string>().ToLookup(source => source);
 
     public bool IsOptedOut => ServiceOptions.VolumeFailover.Of(spec);
 
@@ -58,11 +60,12 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
     /// <param name="absolute">see <see cref="PathBindRequestDto.AbsolutePaths"/></param>
     public PathUser WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
     {
-        var written = PathHomes.HostPathsOf(spec)
-            .Where(path => path.IsWritable && absolute.ContainsKey(path.Source) && !NeedsSeveralNodes).ToList();
-        return new(spec, Paths.UnionBy(written, path => path.Source))
+        var own = PathHomes.HostPathsOf(spec).Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes)
+            .ToList();
+        return new(spec, Paths.UnionBy(own, path => path.Source))
         {
-            NodesWithContent = [.. written.SelectMany(path => absolute[path.Source] ?? [])],
+            NodesWithContent = own.SelectMany(path => absolute[path.Source] ?? [], (path, node) => (path.Source, node))
+                .ToLookup(pair => pair.Source, pair => pair.node),
         };
     }
 

@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 
-namespace Orchestrator.Core.Model;
+namespace Orchestrator.Core.Names;
 
 /// <summary>Compares the sources of mounts: volume names, and host paths, which begin with a slash. Pure.</summary>
 internal static class MountSources
@@ -23,13 +23,6 @@ internal static class MountSources
             else if (part == ".." && parts.Count > 0)
                 parts.RemoveAt(parts.Count - 1);
         return $"/{string.Join('/', parts)}";
-    }
-
-    /// <returns>normalized; null unless it is a bind mount, or a volume that binds a directory</returns>
-    public static string? HostPathOf(Mount mount)
-    {
-        var path = mount.Type == MountType.Bind ? mount.Source : VolumeDrivers.BoundPath(mount.Volume?.Driver);
-        return path is null ? null : Normalize(path);
     }
 
     /// <summary>False for sockets and the host's time zone, which are commonly mounted without <c>ro</c>.</summary>
