@@ -16,7 +16,7 @@ export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on
 export DOTNET_EnableWriteXorExecute=0 # slows the start of every managed process
 
 parts=(unit simulations seeds-1 seeds-2 raft-seeds integration labs-1 labs-2 load operations soak chaos benchmarks
-  database installation tutorial machines machine-stack reboots)
+  database applications installation tutorial machines machine-stack reboots)
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
 filter=${1:-}
@@ -40,7 +40,7 @@ unit_workers=$(($(nproc) + 4)) # some tests wait for timers or processes
 source scripts/testing/steps.sh
 
 install_prerequisites() {
-  local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base strace curl
+  local entry packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base strace curl
     python3-msgpack prometheus nats-server chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish
     python3-psycopg2 shellcheck pyflakes3 mypy binutils-{x86-64,aarch64}-linux-gnu)
   command -v npm >/dev/null || packages+=(npm)
@@ -62,6 +62,7 @@ install_prerequisites() {
     scripts/lab-cache consul
     scripts/lab-cache mongo
     scripts/lab-cache oauth2-proxy
+    for entry in mongodb minio rabbitmq gitea django clients; do scripts/lab-cache $entry || return; done
   fi
 }
 
@@ -201,6 +202,7 @@ run_native_part() {
   local concurrent='TestCategory=Long&TestCategory!=Quiet' quiet='TestCategory=Long&TestCategory=Quiet'
   local database='FullyQualifiedName~.PostgresHaTests.|FullyQualifiedName~.A_replaced_host'
   local other='FullyQualifiedName!~.PostgresHaTests.&FullyQualifiedName!~.A_replaced_host'
+  other+='&FullyQualifiedName!~.Integration.Applications.'
   start_native_build
   case $1 in labs-? | benchmarks | installation) build_releases ;; esac
   await_prerequisites
@@ -211,6 +213,7 @@ run_native_part() {
     load) run_integration "$1" "$quiet&FullyQualifiedName!~.Operations.&FullyQualifiedName!~.Soak.&$other" ;;
     operations) run_integration "$1" "$quiet&FullyQualifiedName~.Operations.&$other" ;;
     database) run_integration "$1" "$quiet&($database)" ;;
+    applications) run_integration "$1" "$quiet&FullyQualifiedName~.Integration.Applications." ;;
     soak) run_integration "$1" "$quiet&FullyQualifiedName~.Soak." ;;
     chaos)
       script_test chaos scripts/chaos.sh

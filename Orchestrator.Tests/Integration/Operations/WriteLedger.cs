@@ -32,7 +32,7 @@ internal sealed class WriteLedger
             {
                 await write(number);
             }
-            catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+            catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException or IOException)
             {
                 LastError = failure.Message;
                 continue;

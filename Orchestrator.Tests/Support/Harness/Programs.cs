@@ -53,13 +53,14 @@ internal static class Programs
     public static Task<ProgramResult> RunAsync(string file, params string[] arguments) =>
         RunAsync(new ProcessStartInfo(file, arguments));
 
-    public static async Task<ProgramResult> RunAsync(ProcessStartInfo start)
+    public static async Task<ProgramResult> RunAsync(ProcessStartInfo start, TimeSpan? timeout = null)
     {
+        timeout ??= Limit;
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         var began = TimeProvider.System.GetTimestamp();
         using var process = Process.Start(start)!;
         process.StandardInput.Close();
-        using var limit = new CancellationTokenSource(Limit);
+        using var limit = new CancellationTokenSource(timeout.Value);
         var output = process.StandardOutput.ReadToEndAsync(limit.Token);
         var errors = process.StandardError.ReadToEndAsync(limit.Token);
         try
@@ -72,7 +73,7 @@ internal static class Programs
         {
             process.Kill(entireProcessTree: true);
             throw new AssertionException(
-                $"{start.FileName} {string.Join(' ', start.ArgumentList)} did not end within {Limit.TotalSeconds} s");
+                $"{start.FileName} {string.Join(' ', start.ArgumentList)} did not end within {timeout}");
         }
     }
 
