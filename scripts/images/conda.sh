@@ -55,7 +55,8 @@ case $name in
     add_packages rabbitmq-server=4.2.5 erlang=27.3.4
     write_archive lab/rabbitmq:4 '{"Cmd":["rabbitmq-server"],"Volumes":{"/var/lib/rabbitmq":{}},
       "Env":["HOME=/var/lib/rabbitmq","RABBITMQ_MNESIA_BASE=/var/lib/rabbitmq/mnesia","RABBITMQ_LOGS=-",
-        "ELIXIR_ERL_OPTIONS=+fnu"],"ExposedPorts":{"5672/tcp":{}}}' ;;
+        "ELIXIR_ERL_OPTIONS=+fnu","PATH=/usr/local/lib/rabbitmq/sbin:/usr/local/bin:/bin"],
+      "ExposedPorts":{"5672/tcp":{}}}' ;;
   gitea)
     add_packages gitea=1.25.5 git=2.56.0 bash=5.2.37
     install -d -o 1000 -g 1000 "$files"/{var/lib/gitea,etc/gitea}

@@ -31,6 +31,8 @@ internal sealed class ApplicationLab(LabCluster cluster, Application application
             var archive = await CachedAsync(entry);
             await Task.WhenAll(Hosts.Select(host => Lab.DockerAsync(host, "load", "-qi", archive)));
         }
+        // All hosts share one disk, on which the images' writeback would delay the managers' logs.
+        (await Programs.RunAsync("sync", "--file-system", Lab.Directory)).Succeeded();
         await cluster.PromoteAllAsync();
         Directory.CreateDirectory($"{Home}/client");
         File.CreateSymbolicLink($"{Home}/swarmnet", Programs.Swarmnet);
@@ -88,7 +90,7 @@ internal sealed class ApplicationLab(LabCluster cluster, Application application
     }
 
     public async Task<int> HostOfAsync(string volume) =>
-        (await AdministerAsync($"swarmnet volume ls | grep -oP '^{volume} +host\\K\\d'"))[0] - '0';
+        (await AdministerAsync($"swarmnet volume ls | grep -oP '^{volume} +host\\K\\d(?=.* in use)'"))[0] - '0';
 
     public async Task RebootAsync(int host)
     {

@@ -12,7 +12,10 @@ internal static class Minio
         Folder = "minio",
         Images = ["minio", "images"],
         Services = [.. Servers.Select(server => $"minio{server}"), "nginx"],
-        Update = new("SPEED: default", "SPEED: slow", [.. Servers.Select(server => $"minio{server}")]),
+        // A server refuses peers with other settings, so the manual's remedy of parallelism 0 applies.
+        Update = new(
+            "SPEED: default", "SPEED: slow\n  deploy: {update_config: {parallelism: 0}}",
+            [.. Servers.Select(server => $"minio{server}")]),
         Volumes = [.. Servers.SelectMany(server => new[] { $"app_data{server}-1", $"app_data{server}-2" })],
         // The two volumes of a server form a set, so one command covers both.
         Backup = ForEachServer(server => $"swarmnet volume backup app_data{server}-1"),

@@ -10,7 +10,7 @@ internal sealed class RealApplicationTests
 {
     private const string State = """
         set +e; swarmnet node ls; swarmnet volume ls; swarmnet stack ps --no-trunc app
-        for service in $(swarmnet service ls -q); do swarmnet service logs --tail 30 $service; done
+        for service in $(swarmnet service ls -q); do swarmnet service logs --tail 10 $service; done
         """;
 
     [Test]
@@ -40,12 +40,10 @@ internal sealed class RealApplicationTests
         {
             await new ApplicationScenario(lab, application).RunAsync();
         }
-        catch
+        catch (Exception failure) when (failure is AssertionException or TimeoutException)
         {
             await TestContext.Out.WriteLineAsync((await lab.TryAdministerAsync(State)).All);
-            foreach (var host in ApplicationLab.Hosts)
-                await TestContext.Out.WriteLineAsync($"--- log of host{host}\n{cluster.Daemon(host).ReadLog()}");
-            throw;
+            Assert.Fail(failure.ToString()); // a recorded failure makes the daemons print their logs
         }
     }
 }
