@@ -40,7 +40,7 @@ unit_workers=$(($(nproc) + 4)) # some tests wait for timers or processes
 source scripts/testing/steps.sh
 
 install_prerequisites() {
-  local entry packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base strace curl
+  local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base strace curl
     python3-msgpack prometheus nats-server chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish
     python3-psycopg2 shellcheck pyflakes3 mypy binutils-{x86-64,aarch64}-linux-gnu)
   command -v npm >/dev/null || packages+=(npm)
@@ -62,6 +62,7 @@ install_prerequisites() {
     scripts/lab-cache consul
     scripts/lab-cache mongo
     scripts/lab-cache oauth2-proxy
+    local entry
     for entry in mongodb minio rabbitmq gitea django clients; do scripts/lab-cache $entry || return; done
   fi
 }

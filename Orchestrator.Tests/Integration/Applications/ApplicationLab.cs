@@ -78,7 +78,7 @@ internal sealed class ApplicationLab(LabCluster cluster, Application application
             "timeout", "30",
         ]);
 
-    /// <summary>Asks the engines, because the managers still report the tasks of a host that has just rebooted.</summary>
+    /// <summary>Reads the engines, because managers still report the tasks of a host that has rebooted.</summary>
     public async Task<StackContainer[]> ContainersAsync()
     {
         const string Format = """{{.Label "com.docker.swarm.service.name"}} {{.ID}} {{.Status}}""";

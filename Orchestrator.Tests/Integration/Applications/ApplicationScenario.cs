@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Integration.Applications;
 /// <summary>Operates one application as the manual describes it, while its client writes all the time.</summary>
 internal sealed class ApplicationScenario(ApplicationLab lab, Application application)
 {
-    private const string Deploy = "swarmnet stack deploy --build --resolve-image never --timeout 5m -c compose.yaml app";
+    private const string Deploy = "swarmnet stack deploy --build --resolve-image never --timeout 5m app";
 
     private readonly WriteLedger _ledger = new();
 
@@ -48,8 +48,7 @@ internal sealed class ApplicationScenario(ApplicationLab lab, Application applic
         var (text, change) = (await File.ReadAllTextAsync(lab.ComposeFile), application.Update);
         await File.WriteAllTextAsync(lab.ComposeFile, text.Replace(change.Before, change.After));
         await lab.AdministerAsync(Deploy);
-        var replaced = (await VerifyAsync("the update")).ExceptBy(before.Select(old => old.Id), now => now.Id);
-        Assert.That(replaced.Select(container => container.Service), Is.EquivalentTo(change.Services));
+        Assert.That(Replaced(before, await VerifyAsync("the update")), Is.EquivalentTo(change.Services));
     }
 
     private async Task<SavedWrites> BackUpAsync()
@@ -60,10 +59,11 @@ internal sealed class ApplicationScenario(ApplicationLab lab, Application applic
                 $"swarmnet volume backup --repository {lab.Repository} --password-secret restic {volume}");
         await lab.AdministerAsync(application.Configure);
 
+        var before = await WaitForServicesAsync();
         var required = _ledger.Required;
         await lab.AdministerAsync(application.Backup);
         var backup = _ledger.EndBackup("latest", required);
-        await VerifyAsync("the backup");
+        Assert.That(Replaced(before, await VerifyAsync("the backup")), Is.Empty, "a backup keeps the containers");
         return backup;
     }
 
@@ -115,11 +115,12 @@ internal sealed class ApplicationScenario(ApplicationLab lab, Application applic
     private async Task<StackContainer[]> WaitForServicesAsync()
     {
         StackContainer[] containers = [];
+        var expected = application.Services.Order();
         await Site.PollAsync(
             "one healthy container for each service",
             async () => string.Join('\n', (containers = await lab.ContainersAsync()).AsEnumerable()),
             _ => containers.All(container => container.IsHealthy)
-                && containers.Select(container => container.Service).Order().SequenceEqual(application.Services.Order()));
+                && containers.Select(container => container.Service).Order().SequenceEqual(expected));
         return containers;
     }
 
@@ -129,6 +130,9 @@ internal sealed class ApplicationScenario(ApplicationLab lab, Application applic
         if (result.ExitCode != 0)
             throw new IOException(result.ToString());
     }
+
+    private static string[] Replaced(StackContainer[] before, StackContainer[] after) =>
+        [.. after.ExceptBy(before.Select(old => old.Id), now => now.Id).Select(container => container.Service)];
 
     private static async Task<string> RetryAsync(Func<string, Task<ProgramResult>> run, string script) =>
         (await Site.PollAsync(script, () => run(script), result => result.ExitCode == 0)).Output;

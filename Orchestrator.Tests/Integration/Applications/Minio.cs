@@ -27,7 +27,13 @@ internal static class Minio
             """,
         Prepare = $"{Client} mb --ignore-existing lab/orders",
         Write = $"echo $N >order; {Client} cp order lab/orders/$N",
-        Read = $"rm -rf copy; {Client} cp --recursive lab/orders/ copy/ >&2; cat copy/*",
+        // Objects that were written between the servers' snapshots may be listed, but have too few parts to be read.
+        Read = $"""
+            rm -rf copy
+            {Client} cp --recursive lab/orders/ copy/ >/dev/null 2>errors ||
+              if grep -v 'Object does not exist' errors >&2; then exit 1; fi
+            cat copy/*
+            """,
     };
 
     private static string ForEachServer(Func<int, string> command) => string.Join('\n', Servers.Select(command));
