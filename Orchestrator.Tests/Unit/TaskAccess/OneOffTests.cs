@@ -86,6 +86,17 @@ public sealed class OneOffTests
     }
 
     [Test]
+    public async Task The_task_of_a_helper_service_does_not_write_beside_a_running_database()
+    {
+        await CreateAsync("--mount src=data,dst=/data postgres");
+        await _shop.SucceedAsync("service create -d --no-resolve-image --name helper --replicas 0 --mount src=data,dst=/in --mount src=out,dst=/out tar");
+        var (plan, job) = await StartJobAsync("helper");
+        Assert.That(job.Spec.Template.Container.Mounts.Select(mount => mount.ReadOnly), Is.EqualTo([true, false]));
+        Assert.That(plan.Warning, Does.Contain("service shop_app is running on it"));
+        Assert.That(job.Spec.Template.Placement!.Constraints, Is.Empty, "a constraint would fail a move of the volume");
+    }
+
+    [Test]
     public async Task The_task_may_call_what_its_service_may_call()
     {
         await CreateAsync("app");

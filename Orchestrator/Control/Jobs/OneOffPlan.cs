@@ -28,7 +28,7 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     /// <summary>The fields of templates that differ for each task.</summary>
     private static readonly string[] OwnFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];
 
-    /// <summary>The service's tasks wait while this job has a task.</summary>
+    /// <summary>Other writers of its data wait while this job has a task.</summary>
     public bool IsExclusive => Spec.Labels.ContainsKey(OneOffLabels.Exclusive);
 
     /// <param name="model">the task whose slot and node count; null if the service has none</param>
@@ -48,56 +48,66 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
                 // The node may have no room for a second reservation.
                 Resources = new() { Limits = template.Resources?.Limits },
                 Networks = [.. template.Networks.Select(network => network with { Aliases = [] })],
-                Placement = PlacementOf(state, original, model),
+                Placement = PlacementOf(state, source, model),
             },
         };
-        var isUp = state.TasksOf(source.Id).Values.Any(task => IsUp(task, now));
-        return WithSharedData(spec, source, isUp ? source : OtherWriter(state, spec));
+        return WithSharedData(state, spec, source, now);
     }
 
-    /// <returns>the job of another <c>exec --new</c> that writes to the same data, or null</returns>
-    public static Service? OtherWriter(StateSnapshot state, ServiceSpec job)
-    {
-        var own = WritableMounts.Of(job.Template).Where(HoldsData).Select(mount => mount.Source).ToHashSet();
-        return FeatureIndex.OneOffs(state).FirstOrDefault(other => other.Namespace == job.Namespace
-            && other.Spec.Name != job.Name
-            && WritableMounts.Of(other.Spec.Template).Any(mount => own.Contains(mount.Source)));
-    }
+    /// <summary>The tasks of other services that may write to the job's data.</summary>
+    public IEnumerable<ServiceTask> OtherWriters(StateSnapshot state) => DataOf(Spec)
+        .SelectMany(mount => WriterGate.WritersOf(state, Spec.Namespace, mount))
+        .Where(task => state.SpecOf(task).Name != Spec.Name);
 
-    /// <param name="writer">the service that uses the data now; null if none does</param>
-    private static OneOffPlan WithSharedData(ServiceSpec spec, Service source, Service? writer)
+    private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
     {
-        var (container, name) = (spec.Template.Container, (writer ?? source).Spec.Name);
-        var shared = WritableMounts.Of(container).Where(HoldsData).ToList();
-        if (shared.Count == 0)
+        var data = DataOf(spec).ToList();
+        if (data.Count == 0)
             return new(spec, null);
-        var targets = string.Join(", ", shared.Select(mount => mount.Target));
-        var isHeld = !source.Spec.Mode.IsJob
-            && WritableMounts.NeedSingleWriter(source.Spec.Template, source.Spec.Update?.Order);
-        if (writer is null && isHeld)
-            return new(
-                spec with { Labels = spec.Labels.Add(OneOffLabels.Exclusive, "true") },
-                $"service {name} starts no task until this command ends, because both write to {targets}");
-        if (writer is null || !(DatabaseImages.IsDatabase(container) || ServiceOptions.Exclusive.Of(source.Spec)))
-            return new(spec, $"this command can write to {targets} at the same time as service {name}");
-        container = container with
+        var shared = (
+            from mount in data
+            from task in WriterGate.WritersOf(state, spec.Namespace, mount)
+            where IsUp(task, now)
+            select (Mount: mount, Writer: state.SpecOf(task))).ToList();
+        if (shared.Count == 0)
+            return Alone(spec, source.Spec, TargetsOf(data));
+        var guarded = shared.FindAll(one => DatabaseImages.IsDatabase(spec.Template.Container)
+            || DatabaseImages.IsDatabase(one.Writer.Template.Container) || ServiceOptions.Exclusive.Of(one.Writer));
+        if (guarded is not [var (_, writer), ..])
+            return new(spec, $"this command can write to {TargetsOf(shared.Select(one => one.Mount))} at the same time "
+                + $"as service {string.Join(", ", shared.Select(one => one.Writer.Name).Distinct())}");
+        var readOnly = shared.ConvertAll(one => one.Mount);
+        var template = spec.Template.MapContainers(container => container with
         {
-            Mounts =
-                [.. container.Mounts.Select(mount => shared.Contains(mount) ? mount with { ReadOnly = true } : mount)],
-        };
-        var fix = writer.Id == source.Id
-            ? $"first run: swarmnet service scale {name}=0{Namespaces.Flag(source.Namespace)}"
-            : "wait for that command to end";
+            Mounts = [.. container.Mounts.Select(one => readOnly.Contains(one) ? one with { ReadOnly = true } : one)],
+        });
+        var fix = writer.Mode.IsJob
+            ? "wait for it to end"
+            : $"first run: swarmnet service scale {writer.Name}=0{Namespaces.Flag(writer.Namespace)}";
         return new(
-            spec with { Template = spec.Template with { Container = container } },
-            $"{targets} is read-only, because service {name} is running on it. To write there, {fix}");
+            spec with { Template = template },
+            $"{TargetsOf(readOnly)} is read-only, because service {writer.Name} is running on it. "
+            + $"To write there, {fix}");
     }
+
+    private static OneOffPlan Alone(ServiceSpec spec, ServiceSpec source, string targets)
+    {
+        var isHeld = !source.Mode.IsJob && WritableMounts.NeedSingleWriter(source.Template, source.Update?.Order);
+        return new(spec with { Labels = spec.Labels.Add(OneOffLabels.Exclusive, "true") }, isHeld
+            ? $"service {source.Name} starts no task until this command ends, because both write to {targets}"
+            : $"this command can write to {targets}, and so can a task of {source.Name} that starts meanwhile");
+    }
+
+    private static string TargetsOf(IEnumerable<Mount> mounts) =>
+        string.Join(", ", mounts.Select(mount => mount.Target).Distinct());
+
+    private static IEnumerable<Mount> DataOf(ServiceSpec spec) => WritableMounts.Of(spec.Template).Where(HoldsData);
 
     private static bool HoldsData(Mount mount) =>
         MountSources.MayHoldData(mount.Source) && !MountSources.IsSystemPath(mount.Source);
 
     private static bool IsUp(ServiceTask task, DateTimeOffset now) =>
-        WriterGate.MayRun(task) && (task.Restart is not { Failures: > 0 } || now - task.RunningSince >= Stable);
+        task.Restart is not { Failures: > 0 } || now - task.RunningSince >= Stable;
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec source)
     {
@@ -136,10 +146,14 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return ContainerTemplates.HasAction(expanded) ? text : expanded;
     }
 
-    private static Placement PlacementOf(StateSnapshot state, ServiceSpec source, ServiceTask? model)
+    private static Placement PlacementOf(StateSnapshot state, Service service, ServiceTask? model)
     {
+        var source = service.Spec;
         var placement = (source.Template.Placement ?? new()) with { MaxReplicasPerNode = 0 };
-        // The scheduler finds a volume that is bound to a node, but neither host paths nor the copies of single slots.
+        // The scheduler follows a bound volume, also when it moves. It finds neither host paths nor per-node copies.
+        if (VolumeMounts.Of(source, service.Id, model?.Slot ?? 1)
+            .Any(mount => CurrentCopies.Of(state, mount.Name) is [{ IsBound: true }]))
+            return placement;
         var usesModel = model is { Desired: <= TaskState.Complete }
             ? source.Template.HasMounts()
             : PathHomes.HostPathsOf(source).Any();

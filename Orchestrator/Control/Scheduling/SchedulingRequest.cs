@@ -158,16 +158,18 @@ internal sealed class SchedulingRequest
         {
             var placement = Spec.Template.Placement;
             var hasMounts = Spec.Template.HasMounts();
+            var isPushed = Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image));
+            var hasGrown = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
             var isPlain = Constraints.IsEmpty && Wishes.IsEmpty && placement is null or { Spread.IsEmpty: true };
             isPlain = isPlain && Platforms.IsEmpty && Plugins.IsEmpty && Generic.IsEmpty && !NamesNetworks
-                && Needs == AgentAbilities.None && Restrictions == HostRestrictions.None && !hasMounts;
+                && Needs == AgentAbilities.None && Restrictions == HostRestrictions.None && !hasMounts && !isPushed;
             var rest = isPlain ? "" : Joined(
                 Constraints.Select(constraint => constraint?.Text ?? ""), Wishes.Select(wish => wish.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
                 Networks.IsEmpty ? NamesNetworks ? ["own"] : [] : ["overlay"],
-                [$"{(int)Needs}/{(int)Restrictions}/{hasMounts}"]);
+                [$"{(int)Needs}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasGrown}"]);
             return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.Class ?? 0, rest);
         }
     }

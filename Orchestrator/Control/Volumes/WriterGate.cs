@@ -46,6 +46,15 @@ internal sealed class WriterGate
         && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task)
             || PredecessorOf(task, awaited) is not null);
 
+    /// <summary>The tasks that may write to the source of a mount, which has no template.</summary>
+    public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string space, Mount mount)
+    {
+        var gate = new WriterGate(state, []);
+        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(space, mount.Source);
+        return state.Tasks.Values.Where(task => MayRun(task) && state.SpecOf(task).Template.HasMounts()
+            && gate.SourcesOf(task).Any(other => MountSources.Overlap(source, other)));
+    }
+
     /// <returns>null when none runs on a reachable node</returns>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _started[task.Place]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id)
@@ -75,13 +84,10 @@ internal sealed class WriterGate
             : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
 
-    /// <summary>A service that is removed and created again has another id.</summary>
     private static IEnumerable<ServiceTask> TasksOfExclusiveOneOffs(StateSnapshot state, ServiceId service) =>
         from job in FeatureIndex.OneOffs(state)
-        let source = job.Spec.Labels[OneOffLabels.Source]
         where job.Spec.Labels.ContainsKey(OneOffLabels.Exclusive) && job.Id != service
             && job.Namespace == state.Service(service)?.Namespace
-            && (source == service.Value || !state.Services.ContainsKey(source))
         from task in state.TasksOf(job.Id).Values
         select task;
 

@@ -13,6 +13,6 @@ public static class OneOffLabels
     /// <summary>The id of the manager that serves the session.</summary>
     public const string Manager = "com.swarmnet.one-off.manager";
 
-    /// <summary>Present if the source's tasks must not start beside it.</summary>
+    /// <summary>Present if no other writer of its data may start beside it.</summary>
     public const string Exclusive = "com.swarmnet.one-off.exclusive";
 }

@@ -36,7 +36,8 @@ internal static class ExecCommand
             Flag.List("--env", "Set an environment variable; NAME alone takes the local value", "NAME=value", "-e"),
             Flag.Text("--workdir", "Working directory of the command (default: the task's)", "path", "-w"),
             Flag.Text("--user", "User of the command, as name or UID[:GID] (default: the task's)", "user", "-u"),
-            Flag.Switch(New, "Run in a temporary task with the service's image, variables, secrets and volumes"),
+            Flag.Switch(New, "Run in a temporary task with the service's image, variables, secrets and volumes; the "
+                + "entrypoint does not run"),
             ContainerFlag.Create(),
         ],
     };

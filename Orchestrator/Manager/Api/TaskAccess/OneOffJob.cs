@@ -60,10 +60,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         }
         // The leader may have released a task before it saw the job.
         if (plan.IsExclusive && !await manager.WaitUntilAsync(IsAlone, PlacementTimeout, ct))
-            throw ApiException.Conflict($"service {source.Spec.Name} has started again: repeat the command");
-        if (plan.IsExclusive && OneOffPlan.OtherWriter(manager.State, plan.Spec) is { } other
-            && other.Spec.Labels.ContainsKey(OneOffLabels.Exclusive))
-            throw ApiException.Conflict($"{other.Spec.Name} has started on the same data: repeat the command");
+            throw ApiException.Conflict("another task has started on the same data: repeat the command");
         return task;
 
         ServiceTask? TaskOf(StateSnapshot state) => state.TasksOf(id).Values.MinBy(one => one.Meta.CreatedAt);
@@ -71,5 +68,5 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
 
     public async ValueTask DisposeAsync() => await manager.OneOffs.CloseAsync(manager, plan.Spec.Name);
 
-    private bool IsAlone(StateSnapshot state) => !state.TasksOf(source.Id).Values.Any(WriterGate.MayRun);
+    private bool IsAlone(StateSnapshot state) => !plan.OtherWriters(state).Any();
 }

@@ -27,7 +27,9 @@ internal static class VolumeWarnings
             var path = new PathLocation(state, spec, home);
             yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
         }
-        foreach (var anonymous in spec.Template.AllMounts().Where(mount => old is null
+        var isReplaced = old is null || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
+            || !Canonical.Same(old.Spec.Template.Container, spec.Template.Container);
+        foreach (var anonymous in spec.Template.AllMounts().Where(mount => isReplaced
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
             yield return $"the volume at {anonymous.Target} of service {spec.Name} has no name, so each task starts "
                 + "with an empty one: name the volume to keep its data across restarts and updates";

@@ -1,0 +1,37 @@
+using System.Collections.Immutable;
+using System.Net;
+
+namespace Orchestrator.Client.Stacks.Planning;
+
+/// <summary>Warns about settings that work under Docker Compose only because it has one host, and keeps containers.
+/// </summary>
+internal static class SingleHostHabits
+{
+    public static void Warn(ImmutableArray<PlannedService> services, ProblemList problems)
+    {
+        var separable =
+            from caller in services
+            where caller.Spec.TaskTemplate!.Networks is [{ Target: "host" }]
+            from callee in services
+            where (callee.Spec.EndpointSpec?.Ports ?? []).Any(IsOnLoopback) && !HaveSameConstraints(caller, callee)
+            select (caller, callee);
+        foreach (var (caller, callee) in separable)
+            problems.Warning(caller.Place, $"services.{caller.Key}", $"it reaches the loopback port of {callee.Key} "
+                + "only on the same node: give both services the constraint node.hostname==NAME");
+        foreach (var service in services.Where(KeepsDataByHostname))
+            problems.Warning(service.Place, $"services.{service.Key}", "RabbitMQ finds its data by its host name, "
+                + $"which changes with each task: add hostname: {service.Key}");
+    }
+
+    private static bool IsOnLoopback(PortConfigDto port) =>
+        IPAddress.TryParse(port.HostIp, out var address) && IPAddress.IsLoopback(address);
+
+    private static bool HaveSameConstraints(PlannedService one, PlannedService other) =>
+        one.Spec.TaskTemplate!.Placement?.Constraints is [_, ..] own
+        && own.ToHashSet().SetEquals(other.Spec.TaskTemplate!.Placement?.Constraints ?? []);
+
+    private static bool KeepsDataByHostname(PlannedService service) =>
+        service.Spec.TaskTemplate!.ContainerSpec is { Hostname: null or "", Mounts: [_, ..] } container
+        && container.Image?.Split('/')[^1].Split(':', '@')[0] == "rabbitmq"
+        && !(container.Env ?? []).Any(text => text.StartsWith("RABBITMQ_NODENAME=", StringComparison.Ordinal));
+}
